@@ -85,6 +85,23 @@ public sealed class SnapshotStoreTests(SharedNode shared) : PluginTestBase(share
     }
 
     [Fact]
+    public async Task A_save_whose_answer_is_lost_does_not_delete_the_only_snapshot()
+    {
+        var node = new InterceptedNode(Shared.Node);
+        await Plugins.SaveAsync("a", 1, "state", Day(1));
+        await using var failing = new PluginSystem(node.Store, Plugins.KeyPrefix);
+        node.OnWrite = async send =>
+        {
+            await send();
+            throw new QuorumException(QuorumError.OutcomeUnknown, "outcome unknown");
+        };
+
+        await failing.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 1, Day(2)), "state"));
+
+        (await failing.LoadAsync("a")).ShouldNotBeNull().Snapshot.ShouldBe("state");
+    }
+
+    [Fact]
     public async Task A_failed_save_keeps_the_earlier_snapshot_and_deletes_its_chunks()
     {
         var (node, writes) = (new InterceptedNode(Shared.Node), 0);

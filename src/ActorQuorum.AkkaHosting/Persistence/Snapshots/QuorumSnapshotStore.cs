@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Layout;
 using Akka.Actor;
@@ -19,6 +20,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
     private readonly IdQueue _queue = new();
+    private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
     private readonly SemaphoreSlim _saveSlots = new(MaxConcurrentSaves);
     private readonly CancellationTokenSource _stopped = new();
 
@@ -59,9 +61,18 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         }).ConfigureAwait(false);
     }
 
-    /// <summary>A given timestamp must match. Akka calls this method after a failed save, which must not delete an earlier one.</summary>
+    protected override bool ReceivePluginInternal(object message)
+    {
+        if (message is SaveSnapshotFailure failure) _failedSaves.AddOrUpdate(failure.Metadata, failure);
+        return false;
+    }
+
+    /// <summary>A given timestamp must match.</summary>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
     {
+        // Akka deletes the snapshot of a failed save. But if only the answer was lost, it has replaced an earlier one, whose events may
+        // be gone. A snapshot is complete or invisible, so it can stay.
+        if (_failedSaves.Remove(metadata)) return Task.CompletedTask;
         var latest = metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp;
         return DeleteAsync(
             metadata.PersistenceId, new(metadata.SequenceNr, latest, metadata.SequenceNr, metadata.Timestamp), cancellationToken);
