@@ -1,11 +1,9 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
-using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Writes;
-using ActorQuorum.Stores;
 using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Server.Tests.Clients;

@@ -5,7 +5,6 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine.Processors;
 using FsCheck;
 using FsCheck.Fluent;
 

@@ -143,8 +143,8 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private void RepeatLater((MemberId From, MemberId To) link, Forward forward) =>
         simulation.After(MaxCopyDelay / (1 << (int)simulation.Random.Below(10)), () =>
         {
-            if (_endpoints.ContainsKey(link.From) && _endpoints.TryGetValue(link.To, out var receiver)
-                && receiver.Admits(_endpoints[link.From]) && IsCommitted(forward.Payload))
+            if (_endpoints.TryGetValue(link.From, out var sender) && _endpoints.TryGetValue(link.To, out var receiver)
+                && receiver.Admits(sender) && IsCommitted(forward.Payload))
                 Deliver(link, forward with { RequestId = 0 }, receiver, MinLatency);
         });
 

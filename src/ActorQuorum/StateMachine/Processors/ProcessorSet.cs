@@ -1,7 +1,6 @@
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using ActorQuorum.Processors;
 
 namespace ActorQuorum.StateMachine.Processors;
