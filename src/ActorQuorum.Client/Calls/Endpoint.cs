@@ -48,7 +48,8 @@ internal sealed class Endpoint : IDisposable
             ConnectCallback = ConnectAsync, UseProxy = false,
             PlaintextStreamFilter = (context, _) => new(new ConfirmedStream(
                 context.PlaintextStream, _tls is null ? ConnectTimeout : TlsConfirmTimeout,
-                cause => new NotConnectedException(RefusalText, cause, isTlsError: true))),
+                cause => new NotConnectedException(
+                    _tls is null ? $"it has just stopped, or {RefusalText}" : RefusalText, cause, isTlsError: true))),
 
             // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
             KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),

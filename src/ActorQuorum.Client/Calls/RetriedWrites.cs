@@ -108,9 +108,9 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
                 else if (unanswered is null) throw;
                 if (deadline.Remaining <= 2 * pause)
                 {
-                    if (unanswered == e) throw;
-                    throw new CallFailedException(
-                        CallFailure.AnswerLost, $"{unanswered.Message.TrimEnd('.')}; the last retry failed with: {e.Message}", unanswered)
+                    if (pause == s_firstPause) throw;
+                    var reason = $"no answer within {deadline.Timeout.TotalSeconds:0.#} s, despite retries (the last one: {e.Message})";
+                    throw new CallFailedException(CallFailure.AnswerLost, reason, unanswered)
                     {
                         Address = unanswered.Address,
                     };
