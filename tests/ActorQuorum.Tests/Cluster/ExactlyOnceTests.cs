@@ -64,6 +64,9 @@ public sealed class ExactlyOnceTests
     public void A_deposed_leader_sends_its_own_write_to_the_new_one()
     {
         _cluster.Isolate(_leader);
+
+        // Its entry puts the others beyond the end of the next leader's log, so nothing replaces them.
+        _cluster.Put(_leader, "given up", "", timeoutSeconds: 0.1);
         SimulatedRequest[] puts = [.. Enumerable.Range(0, 5).Select(i => _cluster.Put(_leader, "a", $"{i}"))];
         _cluster.RunUntil(() => _cluster.Leader is { } next && next != _leader, "another leader");
 
