@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace ActorQuorum.Commands;
 
 /// <summary>
-/// What lets the cluster recognize the retry of a command. Each part wraps the command: a format byte, the command's kind, and the part.
-/// The number is the outer one.
+/// The number and the key by which the cluster recognizes a retry. Each is written before the command, after a format byte and the
+/// command's kind. The number comes first.
 /// </summary>
 /// <param name="Number">The number in a write session, or null.</param>
 /// <param name="Key">The caller's idempotency key, or empty.</param>

@@ -54,7 +54,7 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public bool CanRepeat => IsQuery || !Numbered.IsEmpty;
 
-    /// <summary>What is sent to the leader, or appended to the log.</summary>
+    /// <summary>The bytes for the leader, or for the log.</summary>
     public ReadOnlyMemory<byte> Outgoing => Numbered.IsEmpty ? Payload : Numbered;
 
     /// <summary>Whether an attempt was abandoned without an answer. If so, no later error proves that the command had no effect.</summary>

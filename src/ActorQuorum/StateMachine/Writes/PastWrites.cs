@@ -16,7 +16,7 @@ internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, 
     }
 }
 
-/// <summary>What a view knows of the past writes.</summary>
+/// <summary>A summary of the past writes, for a view.</summary>
 /// <param name="Checksum">The checksum of both tables.</param>
 /// <param name="OldestSessionUse">The log index at which the idlest session was last used, or zero.</param>
 /// <param name="OldestKey">The log index of the oldest idempotency key, or zero.</param>
