@@ -19,7 +19,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     /// <summary>How often the node of an unanswered attempt is checked.</summary>
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a cluster without sessions is not asked again. It may be in the middle of an upgrade.</summary>
+    /// <summary>When to ask a cluster without sessions again, because it may have been upgraded.</summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
 
     private WriteSession? _session;
@@ -64,7 +64,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         }
     }
 
-    /// <summary>Whether only the state machine gives this error. It would have given the result of an earlier attempt instead.</summary>
+    /// <summary>Whether an error comes from the state machine, which first checks that no earlier attempt has succeeded.</summary>
     private static bool IsFinal(CallFailedException e) => e.Failure == CallFailure.Refused && e.Status?.StatusCode switch
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,

@@ -64,7 +64,7 @@ internal sealed class PendingRequests(NodeSetup node)
         else Fail(request, QuorumError.OutcomeUnknown, reason);
     }
 
-    /// <summary>Handles an attempt that had no effect. If an earlier one may have had, the request goes on until its deadline.</summary>
+    /// <summary>Fails a request whose attempt had no effect, or retries it if an earlier attempt may have been applied.</summary>
     public void Refuse(Request request, QuorumError error, string reason)
     {
         if (request.MayBeApplied) Defer(request, new(error, reason, CanWait: true));
@@ -153,7 +153,7 @@ internal sealed class PendingRequests(NodeSetup node)
         }
     }
 
-    /// <summary>Returns the requests that a leader has, or had, in its hands. That leader can be this node.</summary>
+    /// <summary>Returns the requests that were sent to a leader, or to this node's own core.</summary>
     public ImmutableArray<Request> GetSent() =>
         [.. _byId.Values.Where(request => request.Stage is RequestStage.Forwarded or RequestStage.InCore)];
 

@@ -29,7 +29,7 @@ internal sealed partial class KeyValueStore
     // versions for each new one that it writes, so cleanup always outpaces writes.
     private const int DropsPerStep = 16;
 
-    /// <summary>Allows only small responses. Every node builds those of a write that can be retried.</summary>
+    /// <summary>A budget for small responses only. Followers build them too if the write can be retried.</summary>
     private static readonly MemoryBudget s_smallAnswers = new(0);
 
     private readonly long _answerLimitBytes;

@@ -62,7 +62,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         node.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
         if (pending.Find(reply.RequestId) is not { Result: null } request) return;
 
-        // A former leader's result is as good as the next one's, and may be too large for the next one to have kept it.
+        // Accept a former leader's result too, because the new leader cannot repeat a large one.
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
