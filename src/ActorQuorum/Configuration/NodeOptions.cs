@@ -32,6 +32,12 @@ public sealed record NodeOptions
     /// </summary>
     public bool HasInsecurePeers { get; init; }
 
+    /// <summary>
+    /// The host:port on which the node listens for other members (<c>peers.listen</c>). If it is null, the node listens on its peer
+    /// address, which is always the one that the others dial.
+    /// </summary>
+    public string? PeerListenAddress { get; init; }
+
     /// <summary>The election settings (<c>election</c>).</summary>
     public ElectionOptions Election { get; init; } = new();
 

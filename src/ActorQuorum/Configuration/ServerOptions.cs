@@ -4,6 +4,12 @@ namespace ActorQuorum.Configuration;
 public sealed record ServerOptions
 {
     /// <summary>
+    /// The addresses (host:port) on which the server listens for clients (<c>server.listen</c>). If there are none, it listens on the
+    /// member's client address, which is always the one that clients are given.
+    /// </summary>
+    public IReadOnlyList<string> ListenAddresses { get; init; } = [];
+
+    /// <summary>
     /// Additional host names that the node accepts in HTTP requests (<c>server.allowed-hosts</c>). <c>*</c> allows all names.
     /// </summary>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];

@@ -67,6 +67,7 @@ public static class NodeOptionsReader
             ClusterName = ReadClusterName(cluster),
             Members = members,
             HasInsecurePeers = root.Section("peers").Flag("insecure"),
+            PeerListenAddress = root.Section("peers").OptionalText("listen"),
             Election = election,
             Discovery = ConstantElectionReader.ReadDiscovery(root.Section("discovery")),
             Limits = SettingsReader.ReadLimits(root.Section("limits")),
