@@ -28,6 +28,9 @@ internal interface IPeers
 
     /// <summary>The default is for peers without sockets, which have no queue.</summary>
     PeerQueue MeasureQueue(MemberId member) => default;
+
+    /// <summary>Returns null for an unknown member, and for peers that do not serialize their messages.</summary>
+    PeerTraffic? GetTraffic(MemberId member) => null;
 }
 
 /// <summary>A message from a member that passed every check on receipt.</summary>

@@ -29,6 +29,7 @@ internal sealed class InboundPeers : IExtension
                 header = MessageEncoding.DecodeHeader(bytes, out var body);
                 if (peers.Accept(header))
                 {
+                    peers.GetTraffic(header.From)?.RecordReceived(bytes.Length);
                     var message = MessageEncoding.Decode(kind, header, body);
                     return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }

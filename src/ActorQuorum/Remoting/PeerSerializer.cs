@@ -20,7 +20,9 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
     public override byte[] ToBinary(object obj)
     {
         var envelope = (PeerEnvelope)obj;
-        return MessageEncoding.Encode(envelope.Header.Span, envelope.Message);
+        var bytes = MessageEncoding.Encode(envelope.Header.Span, envelope.Message);
+        envelope.Traffic?.RecordSent(bytes.Length);
+        return bytes;
     }
 
     public override object FromBinary(byte[] bytes, string manifest)

@@ -68,6 +68,8 @@ internal sealed class RemotePeer
     /// <summary>The connection state that was last logged. Null if none was logged.</summary>
     public bool? LoggedAsConnected { get; set; }
 
+    public PeerTraffic Traffic { get; } = new();
+
     public void Tell(PeerMessage message)
     {
         var receiver = PeerRouting.ActorFor(message) switch
@@ -78,7 +80,8 @@ internal sealed class RemotePeer
         };
         var headers = _headers;
         if (headers.ProtocolVersion != _self.ProtocolVersion) _headers = headers = new(_self.CreateHeader(Id));
-        receiver.Tell(new PeerEnvelope(PeerRouting.IncludesContact(message) ? headers.Full : headers.Short, message), ActorRefs.NoSender);
+        var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
+        receiver.Tell(new PeerEnvelope(header, message, Traffic), ActorRefs.NoSender);
     }
 
     /// <summary>A header, encoded with and without the sender's name and address.</summary>

@@ -71,9 +71,11 @@ internal sealed partial class RemotePeers : IPeers
         // Do not send requests without a connection, because the caller would wait for a reply from a member that may be down.
         // All other messages are sent regardless, because sending is what opens the connection.
         var expectsReply = message is Forward or ProcessorsRequest or SummaryRequest or RequestBatch { Forwards.IsEmpty: false };
+        if (!peer.IsConnected) peer.Traffic.RecordSendFailure();
         if (expectsReply && !peer.IsConnected) return false;
         if (!MessageEncoding.Fits(message, _options.FrameSizeBytes))
         {
+            if (peer.IsConnected) peer.Traffic.RecordSendFailure();
             LogTooLarge(peer, message);
             return false;
         }
@@ -99,6 +101,8 @@ internal sealed partial class RemotePeers : IPeers
 
     public int? GetSupportedLevel(MemberId member) =>
         _peers.GetValueOrDefault(member) is { IsConnected: true, SupportedLevel: > 0 and var level } ? level : null;
+
+    public PeerTraffic? GetTraffic(MemberId member) => _peers.TryGetValue(member, out var peer) ? peer.Traffic : null;
 
     public PeerQueue MeasureQueue(MemberId member) =>
         _peers.TryGetValue(member, out var peer) ? SendQueues.Get(_system).Measure(peer.Address) : default;

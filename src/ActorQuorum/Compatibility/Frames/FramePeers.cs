@@ -29,4 +29,6 @@ internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
     public int? GetSupportedLevel(MemberId member) => peers.GetSupportedLevel(member);
 
     public PeerQueue MeasureQueue(MemberId member) => peers.MeasureQueue(member);
+
+    public PeerTraffic? GetTraffic(MemberId member) => peers.GetTraffic(member);
 }

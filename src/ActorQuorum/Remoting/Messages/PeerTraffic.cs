@@ -1,0 +1,22 @@
+namespace ActorQuorum.Remoting.Messages;
+
+/// <summary>Counts the traffic with one member. Sizes exclude Akka.Remote's envelope and TLS. This class is thread-safe.</summary>
+internal sealed class PeerTraffic
+{
+    private long _sentBytes;
+    private long _receivedBytes;
+    private long _sendFailures;
+
+    public long SentBytes => Interlocked.Read(ref _sentBytes);
+
+    public long ReceivedBytes => Interlocked.Read(ref _receivedBytes);
+
+    /// <summary>The number of messages that found no connection to the member, or were too large.</summary>
+    public long SendFailures => Interlocked.Read(ref _sendFailures);
+
+    public void RecordSent(int sizeBytes) => Interlocked.Add(ref _sentBytes, sizeBytes);
+
+    public void RecordReceived(int sizeBytes) => Interlocked.Add(ref _receivedBytes, sizeBytes);
+
+    public void RecordSendFailure() => Interlocked.Increment(ref _sendFailures);
+}
