@@ -36,6 +36,12 @@ internal sealed class PendingRequests(NodeSetup node)
 
     public int WaitingCount => _waiting.Count;
 
+    /// <summary>The number of unanswered commands from this node's own clients.</summary>
+    public int CommandCount { get; private set; }
+
+    /// <summary>The number of commands from this node's own clients that ended without a result.</summary>
+    public long FailedCommandCount { get; private set; }
+
     public void Add(Request request, TimeSpan now)
     {
         request.Id = ++_lastId;
@@ -43,6 +49,7 @@ internal sealed class PendingRequests(NodeSetup node)
         if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
         _byId.Add(request.Id, request);
         _sizeBytes += request.Payload.Length;
+        if (IsOwnCommand(request)) CommandCount++;
     }
 
     public Request? Find(long id) => _byId.GetValueOrDefault(id);
@@ -124,6 +131,7 @@ internal sealed class PendingRequests(NodeSetup node)
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
         if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) node.Memory.Return(sizeBytes);
         _sizeBytes -= request.Payload.Length;
+        if (IsOwnCommand(request)) CommandCount--;
         return true;
     }
 
@@ -133,6 +141,7 @@ internal sealed class PendingRequests(NodeSetup node)
         if (request.MayBeApplied && error != QuorumError.OutcomeUnknown)
             (error, message) = (QuorumError.OutcomeUnknown, $"the command may or may not take effect, and its retry failed: {message}");
         node.Tally.RecordFailure(error);
+        if (IsOwnCommand(request)) FailedCommandCount++;
         request.ReplyTo.Fail(error, message);
     }
 
@@ -158,6 +167,8 @@ internal sealed class PendingRequests(NodeSetup node)
         [.. _byId.Values.Where(request => request.Stage is RequestStage.Forwarded or RequestStage.InCore)];
 
     public ImmutableArray<Request> All() => [.. _byId.Values];
+
+    private static bool IsOwnCommand(Request request) => !request.IsQuery && !request.IsForwarded;
 
     private (QuorumError, string) ExplainTimeout(Request request, MemberId leader, string timeout) => request switch
     {
