@@ -1,11 +1,13 @@
 #!/usr/bin/env pwsh
-# Usage: ./build.ps1 [restore|build|test|test-slow|pack|run] [arguments of run]
+# Usage: ./build.ps1 [restore|build|test|test-slow|pack]
+#        ./build.ps1 publish [runtime identifier, such as linux-arm64; default: this machine's]
+#        ./build.ps1 run [arguments of aq; default: cluster]
 [CmdletBinding()]
 param(
-    [ValidateSet('restore', 'build', 'test', 'test-slow', 'pack', 'run')]
+    [ValidateSet('restore', 'build', 'test', 'test-slow', 'pack', 'publish', 'run')]
     [string] $Target = 'build',
     [Parameter(ValueFromRemainingArguments)]
-    [string[]] $Arguments = @('cluster')
+    [string[]] $Arguments = @()
 )
 
 $ErrorActionPreference = 'Stop'
@@ -24,7 +26,16 @@ switch ($Target) {
         exit $status
     }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
-    'run'     { dotnet run -c Release --project src/ActorQuorum.Cli -- @Arguments }
+    'publish' {
+        if ($Arguments.Count -gt 1) { throw 'publish takes one runtime identifier, such as linux-x64, linux-arm64 or win-x64.' }
+        $project = 'src/ActorQuorum.Cli'
+        $runtime = if ($Arguments) { $Arguments[0] } else { dotnet msbuild $project -getProperty:NETCoreSdkPortableRuntimeIdentifier }
+        dotnet publish $project -c Release -r $runtime -p:Standalone=true -o "artifacts/$runtime"
+    }
+    'run' {
+        if (-not $Arguments) { $Arguments = @('cluster') }
+        dotnet run -c Release --project src/ActorQuorum.Cli -- @Arguments
+    }
 }
 
 exit $LASTEXITCODE

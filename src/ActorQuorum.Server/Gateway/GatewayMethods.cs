@@ -4,6 +4,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Metrics;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
@@ -14,7 +15,7 @@ namespace ActorQuorum.Server.Gateway;
 /// <summary>Calls a service method within this process. A unary method reads one request and writes one answer.</summary>
 internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServerStreamWriter<IMessage> answers, ServerCallContext context);
 
-internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync)
+internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync, MethodTally Tally)
 {
     public bool IsStream => Descriptor.IsClientStreaming || Descriptor.IsServerStreaming;
 }
@@ -62,7 +63,7 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
     {
         if (s_descriptors.TryGetValue(method.FullName, out var descriptor))
         {
-            _methods.Add(method.FullName, new GatewayMethod(descriptor, call));
+            _methods.Add(method.FullName, new GatewayMethod(descriptor, call, new(method)));
         }
     }
 

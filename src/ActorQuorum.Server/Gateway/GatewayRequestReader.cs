@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Text.Json;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Metrics;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
@@ -22,6 +23,8 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
 
     public IMessage Current { get; private set; } = null!;
 
+    public MethodTally? Tally { get; init; }
+
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
         while (true)
@@ -39,6 +42,7 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
             {
                 var document = read.Buffer.Slice(0, length);
                 Current = GatewayJson.Read(document.ToArray(), type);
+                Tally?.RecordReceived(Current.CalculateSize());
                 body.AdvanceTo(document.End);
                 Dispose();
                 return true;

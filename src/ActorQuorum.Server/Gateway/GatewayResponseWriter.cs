@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using ActorQuorum.Server.Http;
+using ActorQuorum.Server.Metrics;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -11,12 +12,14 @@ namespace ActorQuorum.Server.Gateway;
 /// <summary>
 /// Writes a response stream as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c> for an error.
 /// </summary>
-internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients) : IServerStreamWriter<IMessage>
+internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MethodTally tally)
+    : IServerStreamWriter<IMessage>
 {
     public WriteOptions? WriteOptions { get; set; }
 
     public async Task WriteAsync(IMessage message)
     {
+        tally.RecordSent(message.CalculateSize());
         var line = new MemoryStream();
         line.Write("{\"result\":"u8);
         GatewayJson.Write(message, line);

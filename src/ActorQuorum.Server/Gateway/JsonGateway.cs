@@ -44,8 +44,20 @@ internal sealed class JsonGateway(
         }
 
         var startedAt = Stopwatch.GetTimestamp();
-        var code = await CallAsync(context, path, method);
-        instruments.RecordCall(ServerInstruments.Json, path, code, startedAt, method.IsStream);
+        var code = StatusCode.Internal;
+        instruments.RecordStart(method.Tally);
+        try
+        {
+            code = await CallAsync(context, path, method);
+        }
+        catch (Exception error) when (error.IsClientDisconnect(context))
+        {
+            code = StatusCode.Cancelled;
+        }
+        finally
+        {
+            instruments.RecordCall(ServerInstruments.Json, path, code, startedAt, method.IsStream);
+        }
     }
 
     private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method)
@@ -101,7 +113,7 @@ internal sealed class JsonGateway(
         using var body = new HttpBody(messageLimitBytes * JsonBytesPerByte, budget, time);
         try
         {
-            var exchange = new SingleExchange(await ReadAsync(context, body, method, call.CancellationToken));
+            var exchange = new SingleExchange(await ReadAsync(context, body, method, call.CancellationToken), method.Tally);
             await method.CallAsync(exchange, exchange, call);
             return (StatusCode.OK, exchange.Reply);
         }
@@ -129,11 +141,14 @@ internal sealed class JsonGateway(
             rate.MinDataRate = null;
         }
 
-        var answers = new GatewayResponseWriter(context.Response, clients);
+        var answers = new GatewayResponseWriter(context.Response, clients, method.Tally);
         try
         {
             using var requests =
-                new GatewayRequestReader(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget);
+                new GatewayRequestReader(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget)
+                {
+                    Tally = method.Tally,
+                };
             await method.CallAsync(requests, answers, call);
             return StatusCode.OK;
         }
@@ -154,6 +169,7 @@ internal sealed class JsonGateway(
 
         var message = GatewayJson.Read(body.Bytes, method.Descriptor.InputType);
         var size = message.CalculateSize();
+        method.Tally.RecordReceived(size);
         return size <= messageLimitBytes
             ? message
             : throw new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({size} vs. {messageLimitBytes})")
@@ -173,7 +189,7 @@ internal sealed class JsonGateway(
         return status.StatusCode;
     }
 
-    private sealed class SingleExchange(IMessage request) : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
+    private sealed class SingleExchange(IMessage request, MethodTally tally) : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
     {
         private bool _isRead;
 
@@ -192,6 +208,7 @@ internal sealed class JsonGateway(
 
         public Task WriteAsync(IMessage message)
         {
+            tally.RecordSent(message.CalculateSize());
             Reply = ToReply(message);
             return Task.CompletedTask;
         }

@@ -8,6 +8,7 @@ using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 
 namespace ActorQuorum.Server.Grpc;
 
@@ -39,6 +40,8 @@ internal sealed class GrpcMiddleware(
         var isUnary = route.Method.Type == MethodType.Unary;
         var memory = isUnary ? budget : streams.Select(context);
         var takenBytes = 0;
+        var code = StatusCode.Internal;
+        instruments.RecordStart(route.Tally);
         try
         {
             var refusal = Status.DefaultSuccess;
@@ -81,17 +84,18 @@ internal sealed class GrpcMiddleware(
             {
                 Refuse(context.Response, ErrorTable.InvalidMessage);
             }
+
+            code = GetStatusCode(context);
         }
         catch (Exception error) when (error.IsClientDisconnect(context))
         {
-            return;
+            code = StatusCode.Cancelled;
         }
         finally
         {
             memory.Return(takenBytes);
+            instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, !isUnary);
         }
-
-        instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, GetStatusCode(context.Response), startedAt, !isUnary);
     }
 
     /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
@@ -111,10 +115,13 @@ internal sealed class GrpcMiddleware(
         response.Headers[MessageHeader] = status.Detail;
     }
 
-    private static StatusCode GetStatusCode(HttpResponse response)
+    private static StatusCode GetStatusCode(HttpContext context)
     {
-        var trailers = response.HttpContext.Features.Get<Microsoft.AspNetCore.Http.Features.IHttpResponseTrailersFeature>()?.Trailers;
-        var status = trailers is not null && trailers.TryGetValue(StatusHeader, out var trailer) ? trailer : response.Headers[StatusHeader];
-        return int.TryParse(status, NumberStyles.None, CultureInfo.InvariantCulture, out var code) ? (StatusCode)code : StatusCode.Unknown;
+        var trailers = context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers;
+        if (trailers is null || !trailers.TryGetValue(StatusHeader, out var status)) status = context.Response.Headers[StatusHeader];
+        var code = int.TryParse(status, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
+            ? (StatusCode)number
+            : StatusCode.Unknown;
+        return code == StatusCode.Unknown && context.RequestAborted.IsCancellationRequested ? StatusCode.Cancelled : code;
     }
 }

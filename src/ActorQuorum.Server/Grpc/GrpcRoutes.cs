@@ -1,3 +1,4 @@
+using ActorQuorum.Server.Metrics;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
@@ -7,7 +8,7 @@ using Microsoft.AspNetCore.Routing;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>A gRPC method and the handler that Grpc.AspNetCore built for it.</summary>
-internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync)
+internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, MethodTally Tally)
 {
     public bool IsLogin { get; } = Method.FullName == "/etcdserverpb.Auth/Authenticate";
 }
@@ -26,7 +27,7 @@ internal sealed class GrpcRoutes
         foreach (var endpoint in builder.DataSources.SelectMany(source => source.Endpoints))
         {
             var method = endpoint.Metadata.GetRequiredMetadata<GrpcMethodMetadata>().Method;
-            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!));
+            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!, endpoint.Metadata.GetMetadata<MethodTally>() ?? new(method)));
         }
     }
 

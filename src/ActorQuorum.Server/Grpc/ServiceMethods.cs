@@ -1,3 +1,4 @@
+using ActorQuorum.Server.Metrics;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
 using Microsoft.AspNetCore.Routing;
@@ -16,22 +17,28 @@ internal sealed class ServiceMethods<TService>(TService service, Action<ServiceB
 
     private sealed class Binder(ServiceMethodProviderContext<TService> context, CallInterceptor interceptor) : ServiceBinderBase
     {
-        private readonly object[] _metadata = [new HttpMethodMetadata(["POST"])];
-
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-            context.AddUnaryMethod(method, _metadata, (_, request, call) => interceptor.UnaryServerHandler(request, call, handler!));
+            context.AddUnaryMethod(
+                Measure(method, out var metadata), metadata, (_, request, call) => interceptor.UnaryServerHandler(request, call, handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddServerStreamingMethod(
-                method, _metadata,
+                Measure(method, out var metadata), metadata,
                 (_, request, answers, call) => interceptor.ServerStreamingServerHandler(request, answers, call, handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddDuplexStreamingMethod(
-                method, _metadata,
+                Measure(method, out var metadata), metadata,
                 (_, requests, answers, call) => interceptor.DuplexStreamingServerHandler(requests, answers, call, handler!));
+
+        private static Method<TRequest, TResponse> Measure<TRequest, TResponse>(Method<TRequest, TResponse> method, out object[] metadata)
+        {
+            var tally = new MethodTally(method);
+            metadata = [new HttpMethodMetadata(["POST"]), tally];
+            return MeasuredMethod.Create(method, tally);
+        }
     }
 }

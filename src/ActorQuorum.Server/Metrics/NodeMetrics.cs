@@ -11,8 +11,15 @@ internal sealed class NodeMetrics : IDisposable
     public NodeMetrics(IQuorumNode node, MetricsOptions options, MemoryBudget budget)
     {
         var name = node.Status.Self.Name;
-        Reader = new MetricReader(node);
         Instruments = new ServerInstruments(node, name, budget);
+        Reader = new MetricReader(node)
+        {
+            Derive = families =>
+            [
+                .. EtcdSeries.Derive(families, node.Status.Members), .. GrpcSeries.Derive(families, Instruments.Methods),
+                .. ProcessSeries.Measure(),
+            ],
+        };
         _export = options.Otlp is { } otlp ? new OtlpExport(node, name, otlp) : null;
     }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using ActorQuorum.Node.Instances;
@@ -18,6 +19,9 @@ internal sealed class ServerInstruments : IDisposable
     /// <summary>Calls over the JSON gateway.</summary>
     public const string Json = "json";
 
+    public const string RequestsName = "actorquorum.server.requests";
+    public const string DurationsName = "actorquorum.server.request.duration";
+
     private const string UnknownMethod = "unknown";
     private static readonly string[] s_codes =
         [OldLabelValues.Success, .. Enumerable.Range(1, 16).Select(code => ((StatusCode)code).ToString())];
@@ -25,21 +29,39 @@ internal sealed class ServerInstruments : IDisposable
     private readonly Meter _meter;
     private readonly Counter<long> _requests;
     private readonly Histogram<double> _durations;
+    private readonly ConcurrentQueue<MethodTally> _methods = [];
 
     public ServerInstruments(object scope, string node, MemoryBudget budget)
     {
         _meter = NodeInstruments.CreateMeter(MeterName, scope, node);
-        _requests = _meter.CreateCounter<long>("actorquorum.server.requests", "{request}", "Client calls, by API, method and outcome.");
+        _requests = _meter.CreateCounter<long>(RequestsName, "{request}", "Client calls, by API, method and outcome.");
         _durations = _meter.CreateHistogram(
-            "actorquorum.server.request.duration", "s", "From when a call's headers were read until its answer was ready.", tags: null,
+            DurationsName, "s", "From when a call's headers were read until its answer was ready.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
         _meter.CreateObservableGauge(
             "actorquorum.server.request.memory", () => budget.TakenBytes, "By",
             "Memory used by client requests and unread responses.");
+        _meter.CreateObservableCounter(
+            "actorquorum.server.received", () => _methods.Sum(method => method.ReceivedBytes), "By",
+            "Size of the protobuf messages received from clients.");
+        _meter.CreateObservableCounter(
+            "actorquorum.server.sent", () => _methods.Sum(method => method.SentBytes), "By",
+            "Size of the protobuf messages sent to clients.");
     }
+
+    /// <summary>The methods that clients have called. A method appears once for each API.</summary>
+    public IEnumerable<MethodTally> Methods => _methods;
+
+    public static string GetLabel(StatusCode code) => s_codes[(int)code];
 
     public void ObserveConnections(Func<long> connections) =>
         _meter.CreateObservableGauge("actorquorum.server.connections", connections, "{connection}", "Open client connections.");
+
+    /// <summary>Must be followed by <see cref="RecordCall"/>, because dashboards take the difference as the open streams.</summary>
+    public void RecordStart(MethodTally method)
+    {
+        if (method.RecordStart()) _methods.Enqueue(method);
+    }
 
     /// <summary>
     /// Unknown methods share one label, because clients could otherwise create unlimited series. The duration of streams is not
@@ -48,7 +70,7 @@ internal sealed class ServerInstruments : IDisposable
     public void RecordCall(string api, string? method, StatusCode code, long startedAt, bool isStream = false)
     {
         var tag = new KeyValuePair<string, object?>("method", method ?? UnknownMethod);
-        _requests.Add(1, new KeyValuePair<string, object?>("api", api), tag, new KeyValuePair<string, object?>("code", s_codes[(int)code]));
+        _requests.Add(1, new KeyValuePair<string, object?>("api", api), tag, new KeyValuePair<string, object?>("code", GetLabel(code)));
         if (!isStream)
         {
             _durations.Record(Stopwatch.GetElapsedTime(startedAt).TotalSeconds, tag);

@@ -15,7 +15,8 @@ internal static partial class PrometheusItems
 
     /// <summary>Leaves out the values that depend on the cluster or on the calls that it has served.</summary>
     private static string FormatLabel(string key, string value) =>
-        key is "peer" or "node" or "method" or "le" || (key == "code" && value is not ("OK" or "Ok"))
+        key is "peer" or "node" or "method" or "le" or "From" or "To" or "grpc_service" or "grpc_method" or "grpc_type" or "grpc_code"
+        || (key == "code" && value is not ("OK" or "Ok"))
             ? $"{{{key}}}"
             : $"{{{key}={value}}}";
 

@@ -64,7 +64,7 @@ public sealed class MetricsPageTests
             {
                 family = words[2];
                 families.Add(family).ShouldBeTrue(line);
-                family.ShouldMatch("^actorquorum_[a-z_]+$");
+                family.ShouldMatch("^(actorquorum|etcd|grpc_server|process)_[a-z_]+$");
             }
             else if (line.StartsWith("# TYPE ", StringComparison.Ordinal))
             {
@@ -73,11 +73,11 @@ public sealed class MetricsPageTests
             }
             else
             {
-                line.ShouldMatch($$"""^{{family}}(_bucket|_sum|_count)?(\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\})? [0-9.E+-]+$""");
+                line.ShouldMatch($$"""^{{family}}(_bucket|_sum|_count)?(\{[a-z_]+="[^"]*"(,[a-z_]+="[^"]*")*\})? [0-9.E+-]+$""");
                 samples.Add(line[..line.LastIndexOf(' ')]).ShouldBeTrue(line);
             }
         }
 
-        families.Count.ShouldBe(4);
+        families.Count(name => name.StartsWith("actorquorum_", StringComparison.Ordinal)).ShouldBe(6);
     }
 }

@@ -3,6 +3,7 @@ using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -83,6 +84,12 @@ internal sealed class NodeInstruments : IDisposable
         Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => MeasureFailures(tally));
         Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().Pending.Count);
         Gauge("actorquorum.requests.waiting", "{request}", "Requests waiting for a leader.", () => _actors().Pending.WaitingCount);
+        Gauge(
+            "actorquorum.commands.pending", "{command}", "Commands from this node's clients without an answer yet.",
+            () => _actors().Pending.CommandCount);
+        Counter(
+            "actorquorum.commands.failed", "{command}", "Commands from this node's clients that the node gave up on.",
+            () => _actors().Pending.FailedCommandCount);
         Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MeasureMailboxes(_actors()));
         tally.ProposalSeconds.Instrument =
             Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
@@ -119,6 +126,15 @@ internal sealed class NodeInstruments : IDisposable
         Gauges(
             "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member.",
             () => MeasurePeers(tally, peer => _actors().Setup.Peers.MeasureQueue(peer.Id).Messages));
+        Counters(
+            "actorquorum.peer.sent", "By", "Size of the messages sent to a member.",
+            () => MeasureTraffic(tally, traffic => traffic.SentBytes));
+        Counters(
+            "actorquorum.peer.received", "By", "Size of the messages received from a member.",
+            () => MeasureTraffic(tally, traffic => traffic.ReceivedBytes));
+        Counters(
+            "actorquorum.peer.send.failures", "{message}", "Messages to a member that found no connection, or were too large.",
+            () => MeasureTraffic(tally, traffic => traffic.SendFailures));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
     }
 
@@ -132,8 +148,12 @@ internal sealed class NodeInstruments : IDisposable
     private static IEnumerable<Measurement<long>> MeasureMailboxes(NodeActors actors) => actors.Context.Mailboxes.Select(
         mailbox => new Measurement<long>(mailbox.Waiting, new KeyValuePair<string, object?>("actor", mailbox.Actor)));
 
-    private static IEnumerable<Measurement<long>> MeasurePeers(NodeTally tally, Func<PeerTally, long> value) =>
-        tally.Peers.Select(peer => new Measurement<long>(value(peer), peer.Tag));
+    /// <summary>Leaves out removed members, which would otherwise look disconnected for as long as the process runs.</summary>
+    private IEnumerable<Measurement<long>> MeasurePeers(NodeTally tally, Func<PeerTally, long> value) => tally.Peers
+        .Where(peer => View.Members.Any(member => member.Id == peer.Id)).Select(peer => new Measurement<long>(value(peer), peer.Tag));
+
+    private IEnumerable<Measurement<long>> MeasureTraffic(NodeTally tally, Func<PeerTraffic, long> value) =>
+        MeasurePeers(tally, peer => _actors().Setup.Peers.GetTraffic(peer.Id) is { } traffic ? value(traffic) : 0);
 
     private void Counter(string name, string unit, string description, Func<long> value) =>
         _meter.CreateObservableCounter(name, value, unit, description);

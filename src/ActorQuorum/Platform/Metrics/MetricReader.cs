@@ -28,6 +28,9 @@ internal sealed class MetricReader : IDisposable
         _listener.Start();
     }
 
+    /// <summary>Computes further families from the collected ones.</summary>
+    public Func<IReadOnlyList<MetricFamilySnapshot>, IEnumerable<MetricFamilySnapshot>> Derive { get; init; } = _ => [];
+
     /// <summary>
     /// Returns all current values, sorted by name. Only one collection runs at a time, because each one clears the observed values first.
     /// </summary>
@@ -44,6 +47,7 @@ internal sealed class MetricReader : IDisposable
         lock (_gate) families = [.. _families.Values];
         foreach (var family in families) family.BeginCollecting();
         _listener.RecordObservableInstruments();
-        return [.. families.Select(family => family.Snapshot()).OrderBy(family => family.Name, StringComparer.Ordinal)];
+        MetricFamilySnapshot[] collected = [.. families.Select(family => family.Snapshot())];
+        return [.. collected.Concat(Derive(collected)).OrderBy(family => family.Name, StringComparer.Ordinal)];
     }
 }

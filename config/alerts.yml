@@ -1,0 +1,88 @@
+# Prometheus alerts for ActorQuorum (docs/guides/deploy.md).
+# Give each cluster its own job or namespace, with "actorquorum" in the job's name.
+# After a change, run: promtool test rules config/alerts.test.yml
+groups:
+  - name: actorquorum
+    rules:
+      - alert: ActorQuorumMemberDown
+        expr: up{job=~".*actorquorum.*"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus."
+          description: Start the member, or replace it if its disk is lost.
+
+      - alert: ActorQuorumMajorityDown
+        expr: avg by (job, namespace) (up{job=~".*actorquorum.*"}) <= 0.5
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No majority of {{ $labels.job }} answers Prometheus."
+          description: Start the missing members. The cluster cannot write without a majority.
+
+      - alert: ActorQuorumNoLeader
+        expr: actorquorum_leader_present == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} knows no leader."
+          description: Check that a majority of the members is running and connected.
+
+      - alert: ActorQuorumPeerDisconnected
+        expr: actorquorum_peer_connected == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has no connection to {{ $labels.peer }}."
+          description: Check the network and the certificates. The log of the member names the cause.
+
+      - alert: ActorQuorumMemberCannotVote
+        expr: actorquorum_proven == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot vote."
+          description: The member has lost its data and has not caught up. Run aq status.
+
+      - alert: ActorQuorumFrequentElections
+        expr: max by (job, namespace) (increase(actorquorum_leader_changes_total[15m])) >= 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} keeps electing leaders."
+          description: Check the network and the processor load, or raise election.timeout.
+
+      - alert: ActorQuorumDiskFull
+        expr: actorquorum_disk_full == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full."
+          description: Free some space. Until then, the cluster refuses puts.
+
+      - alert: ActorQuorumStoreNearlyFull
+        expr: actorquorum_state_size_bytes / actorquorum_state_quota_bytes > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store of {{ $labels.instance }} is above 90% of its quota."
+          description: Delete keys, or raise storage.quota or the memory limit.
+
+      - alert: ActorQuorumSlowDisk
+        expr: histogram_quantile(0.99, rate(actorquorum_log_fsync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "One in a hundred flushes on {{ $labels.instance }} takes more than 250 ms."
+          description: Give the data directory a faster disk, or one of its own.
+
+      - alert: ActorQuorumFailingCalls
+        expr: |
+          sum without (api, method, code) (
+            rate(actorquorum_server_requests_total{code=~"Unavailable|ResourceExhausted|DeadlineExceeded|Internal|DataLoss"}[5m])
+          ) / sum without (api, method, code) (rate(actorquorum_server_requests_total[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "More than 5% of the calls to {{ $labels.instance }} fail."
+          description: Look for another alert first. Otherwise the member is overloaded.

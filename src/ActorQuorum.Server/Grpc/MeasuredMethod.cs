@@ -1,0 +1,61 @@
+using System.Buffers;
+using ActorQuorum.Server.Metrics;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Grpc;
+
+/// <summary>Wraps the marshallers of a method, so that they count the bytes of its messages.</summary>
+internal static class MeasuredMethod
+{
+    // Serializing is synchronous, so one instance for each thread is enough.
+    [ThreadStatic]
+    private static MeasuredContext? s_context;
+
+    public static Method<TRequest, TResponse> Create<TRequest, TResponse>(Method<TRequest, TResponse> method, MethodTally tally)
+    {
+        var (requests, answers) = (method.RequestMarshaller, method.ResponseMarshaller);
+        return new(
+            method.Type, method.ServiceName, method.Name,
+            new(requests.ContextualSerializer, Read), new(Write, answers.ContextualDeserializer));
+
+        TRequest Read(DeserializationContext context)
+        {
+            tally.RecordReceived(context.PayloadLength);
+            return requests.ContextualDeserializer(context);
+        }
+
+        void Write(TResponse answer, SerializationContext context)
+        {
+            var measured = s_context ??= new();
+            (measured.Inner, measured.SizeBytes) = (context, 0);
+            try
+            {
+                answers.ContextualSerializer(answer, measured);
+                tally.RecordSent(measured.SizeBytes);
+            }
+            finally
+            {
+                measured.Inner = null!;
+            }
+        }
+    }
+
+    private sealed class MeasuredContext : SerializationContext
+    {
+        public SerializationContext Inner { get; set; } = null!;
+
+        public int SizeBytes { get; set; }
+
+        public override void SetPayloadLength(int payloadLength) => Inner.SetPayloadLength(SizeBytes = payloadLength);
+
+        public override IBufferWriter<byte> GetBufferWriter() => Inner.GetBufferWriter();
+
+        public override void Complete() => Inner.Complete();
+
+        public override void Complete(byte[] payload)
+        {
+            SizeBytes = payload.Length;
+            Inner.Complete(payload);
+        }
+    }
+}

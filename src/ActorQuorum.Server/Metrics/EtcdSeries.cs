@@ -1,0 +1,55 @@
+using ActorQuorum.Platform.Metrics;
+
+namespace ActorQuorum.Server.Metrics;
+
+/// <summary>Repeats a node's metrics under the names that etcd's alerts and dashboards use (docs/reference/metrics.md).</summary>
+internal static class EtcdSeries
+{
+    private static readonly Alias[] s_aliases =
+    [
+        new("etcd_server_has_leader", "actorquorum.leader.present"),
+        new("etcd_server_is_leader", "actorquorum.leader.self"),
+        new("etcd_server_leader_changes_seen", "actorquorum.leader.changes"),
+        new("etcd_server_proposals_committed", "actorquorum.commit.index") { Kind = MetricKind.Counter },
+        new("etcd_server_proposals_applied", "actorquorum.applied.index") { Kind = MetricKind.Counter },
+        new("etcd_server_proposals_pending", "actorquorum.commands.pending"),
+        new("etcd_server_proposals_failed", "actorquorum.commands.failed"),
+        new("etcd_server_quota_backend", "actorquorum.state.quota"),
+        new("etcd_mvcc_db_total_size_in", "actorquorum.state.size"),
+        new("etcd_mvcc_db_total_size_in_use_in", "actorquorum.state.size"),
+        new("etcd_disk_wal_fsync_duration", "actorquorum.log.fsync.duration"),
+        new("etcd_network_client_grpc_received", "actorquorum.server.received"),
+        new("etcd_network_client_grpc_sent", "actorquorum.server.sent"),
+        new("etcd_network_peer_received", "actorquorum.peer.received") { PeerLabel = "From" },
+        new("etcd_network_peer_sent", "actorquorum.peer.sent") { PeerLabel = "To" },
+        new("etcd_network_peer_sent_failures", "actorquorum.peer.send.failures") { PeerLabel = "To" },
+        new("etcd_network_peer_round_trip_time", "actorquorum.peer.round_trip.duration") { PeerLabel = "To" },
+    ];
+
+    public static IEnumerable<MetricFamilySnapshot> Derive(
+        IReadOnlyList<MetricFamilySnapshot> families, IReadOnlyList<MemberInfo> members) =>
+        from alias in s_aliases
+        join family in families on alias.Source equals family.Name
+        select family with
+        {
+            Name = alias.Name,
+            Kind = alias.Kind ?? family.Kind,
+            Series = alias.PeerLabel is { } label ? [.. LabelWithIds(family.Series, label, members)] : family.Series,
+        };
+
+    /// <summary>etcd identifies a peer by its member id in hexadecimal. The series of former members are left out.</summary>
+    private static IEnumerable<MetricSeriesSnapshot> LabelWithIds(
+        IEnumerable<MetricSeriesSnapshot> all, string label, IEnumerable<MemberInfo> members) =>
+        from series in all
+        join member in members on series.FindTag("peer") equals member.Name
+        select series with { Tags = [new(label, member.Id.ToString())] };
+
+    /// <param name="Name">etcd's name, without the unit and <c>_total</c>, which <see cref="PrometheusText"/> adds.</param>
+    /// <param name="Source">The instrument that has the values.</param>
+    private sealed record Alias(string Name, string Source)
+    {
+        public MetricKind? Kind { get; init; }
+
+        public string? PeerLabel { get; init; }
+    }
+}

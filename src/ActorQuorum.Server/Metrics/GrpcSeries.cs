@@ -1,0 +1,62 @@
+using ActorQuorum.Platform.Metrics;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Metrics;
+
+/// <summary>Derives etcd's <c>grpc_server_*</c> series from the server's metrics. As in etcd, they include the JSON gateway.</summary>
+internal static class GrpcSeries
+{
+    // Reported before their first call, because etcd's dashboard shows nothing for a series that is missing.
+    private static readonly MethodName[] s_dashboardMethods =
+    [
+        new("etcdserverpb.KV", "Range", MethodType.Unary),
+        new("etcdserverpb.Watch", "Watch", MethodType.DuplexStreaming),
+        new("etcdserverpb.Lease", "LeaseKeepAlive", MethodType.DuplexStreaming),
+    ];
+
+    /// <param name="families">Collected before <paramref name="tallies"/> are read, so that no call ends before it has started.</param>
+    /// <param name="tallies">The methods that clients have called.</param>
+    public static IEnumerable<MetricFamilySnapshot> Derive(IReadOnlyList<MetricFamilySnapshot> families, IEnumerable<MethodTally> tallies)
+    {
+        var started = tallies.ToLookup(tally => new MethodName(tally.Method.ServiceName, tally.Method.Name, tally.Method.Type));
+        var methods = started.Select(group => group.Key).Union(s_dashboardMethods)
+            .OrderBy(key => key.Path, StringComparer.Ordinal).ToList();
+        var ended = GroupByMethod(families, ServerInstruments.RequestsName);
+        var durations = GroupByMethod(families, ServerInstruments.DurationsName);
+        yield return MetricFamilySnapshot.Counter(
+            "grpc_server_started", "Client calls that have started.",
+            methods.Select(method => MetricSeriesSnapshot.Of(started[method].Sum(tally => tally.Started), method.Tags)));
+
+        // Every code starts at zero, because rate() misses the first increase of a series that did not exist before.
+        yield return MetricFamilySnapshot.Counter(
+            "grpc_server_handled", "Client calls that have ended, by status code.",
+            methods.SelectMany(method => Enum.GetValues<StatusCode>().Select(code => CountEnded(method, code, ended[method.Path]))));
+        yield return new(
+            "grpc_server_handling", "s", "Duration of unary client calls.", MetricKind.Histogram, DurationBuckets.Seconds,
+            [.. methods.SelectMany(method => durations[method.Path].Select(series => series with { Tags = method.Tags }))]);
+    }
+
+    private static ILookup<string?, MetricSeriesSnapshot> GroupByMethod(IEnumerable<MetricFamilySnapshot> families, string name) =>
+        families.Where(family => family.Name == name).SelectMany(family => family.Series).ToLookup(series => series.FindTag("method"));
+
+    private static MetricSeriesSnapshot CountEnded(MethodName method, StatusCode code, IEnumerable<MetricSeriesSnapshot> ended) =>
+        MetricSeriesSnapshot.Of(
+            ended.Where(series => series.FindTag("code") == ServerInstruments.GetLabel(code)).Sum(series => series.Value),
+            [new("grpc_code", code == StatusCode.Cancelled ? "Canceled" : code.ToString()), .. method.Tags]);
+
+    private sealed record MethodName(string Service, string Name, MethodType Type)
+    {
+        public string Path => $"/{Service}/{Name}";
+
+        public KeyValuePair<string, object?>[] Tags =>
+            [new("grpc_method", Name), new("grpc_service", Service), new("grpc_type", TypeLabel)];
+
+        private string TypeLabel => Type switch
+        {
+            MethodType.Unary => "unary",
+            MethodType.ClientStreaming => "client_stream",
+            MethodType.ServerStreaming => "server_stream",
+            _ => "bidi_stream",
+        };
+    }
+}
