@@ -10,6 +10,11 @@ public sealed record ServerOptions
     public IReadOnlyList<string> ListenAddresses { get; init; } = [];
 
     /// <summary>
+    /// More addresses (host:port) that serve only the health, version and metrics pages, without TLS (<c>server.monitoring-listen</c>).
+    /// </summary>
+    public IReadOnlyList<string> MonitoringAddresses { get; init; } = [];
+
+    /// <summary>
     /// Additional host names that the node accepts in HTTP requests (<c>server.allowed-hosts</c>). <c>*</c> allows all names.
     /// </summary>
     public IReadOnlyList<string> AllowedHosts { get; init; } = [];

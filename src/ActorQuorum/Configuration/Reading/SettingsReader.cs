@@ -161,6 +161,7 @@ internal static class SettingsReader
     public static ServerOptions ReadServer(SettingsSection section) => new()
     {
         ListenAddresses = section.Texts("listen"),
+        MonitoringAddresses = section.Texts("monitoring-listen"),
         AllowedHosts = section.Texts("allowed-hosts"),
         AdminAddress = section.OptionalText("admin-address") is { } address && !MembersReader.IsHostAndPort(address)
             ? throw section.Error(
