@@ -30,7 +30,7 @@ switch ($Target) {
         if ($Arguments.Count -gt 1) { throw 'publish takes one runtime identifier, such as linux-x64, linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'
         $runtime = if ($Arguments) { $Arguments[0] } else { dotnet msbuild $project -getProperty:NETCoreSdkPortableRuntimeIdentifier }
-        dotnet publish $project -c Release -r $runtime -p:Standalone=true -o "artifacts/$runtime"
+        dotnet publish $project -c Release -r $runtime -p:Standalone=true -p:RunAnalyzers=false -o "artifacts/$runtime"
     }
     'run' {
         if (-not $Arguments) { $Arguments = @('cluster') }

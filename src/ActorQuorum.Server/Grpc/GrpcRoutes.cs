@@ -27,7 +27,8 @@ internal sealed class GrpcRoutes
         foreach (var endpoint in builder.DataSources.SelectMany(source => source.Endpoints))
         {
             var method = endpoint.Metadata.GetRequiredMetadata<GrpcMethodMetadata>().Method;
-            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!, endpoint.Metadata.GetMetadata<MethodTally>() ?? new(method)));
+            var tally = endpoint.Metadata.GetMetadata<MethodTally>() ?? new(method);
+            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!, tally));
         }
     }
 
