@@ -57,6 +57,14 @@ internal sealed class CertificateFolder : IDisposable
     public void AddNode(string name, params IEnumerable<string> hosts) =>
         Add(name, () => _authority.IssueForNode(name, hosts.Concat(s_loopbackHosts).Distinct(), _from, _until));
 
+    /// <summary>Returns the hosts for which a node's certificate is not valid.</summary>
+    public string[] FindMissingHosts(string name, string[] hosts)
+    {
+        if (_created.Contains(name)) return [];
+        using var certificate = X509CertificateLoader.LoadCertificateFromFile(Paths.GetCertificatePath(name));
+        return Array.FindAll(hosts, host => Uri.CheckHostName(host) != UriHostNameType.Unknown && !certificate.MatchesHostname(host));
+    }
+
     /// <summary>Creates a user certificate, unless it already exists.</summary>
     public void AddUser(string user) => Add(CertificatePaths.GetUserFileName(user), () => _authority.IssueForUser(user, _from, _until));
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
+using ActorQuorum.NodeState;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -38,7 +39,8 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     public override async Task<MemberAddResponse> MemberAdd(MemberAddRequest request, ServerCallContext context)
     {
-        var newMembers = MemberUrls.ParseNewMembers(request) ?? throw ErrorTable.BadMember.ToException();
+        var parsed = MemberUrls.ParseNewMembers(request) ?? throw ErrorTable.BadMember.ToException();
+        MemberContact[] newMembers = [.. parsed.Select(member => ReplaceWildcards(member))];
         var members = await ChangeAsync(context, membership => request.IsLearner
             ? membership.AttachLearnersAsync(newMembers, context.CancellationToken)
             : membership.AttachAsync(newMembers, cancellationToken: context.CancellationToken));
@@ -59,7 +61,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     public override async Task<MemberUpdateResponse> MemberUpdate(MemberUpdateRequest request, ServerCallContext context)
     {
-        var contact = MemberUrls.ParseUpdate(request) ?? throw ErrorTable.BadMember.ToException();
+        var contact = ReplaceWildcards(MemberUrls.ParseUpdate(request) ?? throw ErrorTable.BadMember.ToException(), new(request.ID));
         var members = await ChangeAsync(context, membership => membership.UpdateAsync(new(request.ID), contact, context.CancellationToken));
         return new MemberUpdateResponse { Header = Header, Members = { members } };
     }
@@ -73,6 +75,18 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
     private static MemberId[] Ids(ulong first, IEnumerable<ulong> others) =>
         [.. others.Prepend(first).Distinct().Select(id => new MemberId(id))];
+
+    private MemberContact ReplaceWildcards(MemberContact contact, MemberId updated = default)
+    {
+        try
+        {
+            return AdvertisedAddresses.ForChange(contact, node.Status.Members, updated);
+        }
+        catch (ArgumentException refused)
+        {
+            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {refused.Message}").ToException();
+        }
+    }
 
     private IEnumerable<ActorQuorum.Etcd.Member> ToWire(IReadOnlyList<MemberInfo> members, ServerCallContext context)
     {

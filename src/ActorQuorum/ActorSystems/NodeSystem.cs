@@ -12,6 +12,15 @@ internal static class NodeSystem
     /// <summary>The name of every node's actor system. It is part of the members' addresses.</summary>
     public const string Name = "actorquorum";
 
+    /// <summary>Like <see cref="Create"/>, but first waits until the name on which the system listens resolves.</summary>
+    public static async Task<ActorSystem> CreateAsync(NodeSystemOptions options, CancellationToken cancellationToken)
+    {
+        var resolved = await PeerListening.ResolveAsync(options, cancellationToken).ConfigureAwait(false);
+
+        // Use the thread pool, because creating an actor system blocks.
+        return await Task.Run(() => Create(resolved), cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>Creates the system and listens for peers.</summary>
     /// <exception cref="IOException">The system cannot listen. The inner exception is the <see cref="SocketException"/>.</exception>
     /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>

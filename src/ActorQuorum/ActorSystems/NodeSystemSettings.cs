@@ -49,7 +49,7 @@ internal static class NodeSystemSettings
             """);
         if (options.Listen is not { } listen) return;
         text.AppendLine(
-            CultureInfo.InvariantCulture, $"akka.remote.socket {{ listen-hostname = \"{listen.Host}\", listen-port = {listen.Port} }}");
+            CultureInfo.InvariantCulture, $"akka.remote.socket {{ bind-hostname = \"{listen.Host}\", bind-port = {listen.Port} }}");
     }
 
     /// <summary>

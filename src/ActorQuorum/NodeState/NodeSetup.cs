@@ -30,7 +30,10 @@ internal sealed class NodeSetup(
     public IPeers Peers => peers;
 
     public NodeView View { get; } =
-        new(storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0));
+        new(storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0))
+        {
+            StoredMembers = storage.Durable.LatestMembership(),
+        };
 
     public ulong Seed { get; init; }
 
@@ -99,7 +102,9 @@ internal sealed class NodeSetup(
 
     private static MemberContact ToContact(MemberInfo member)
     {
-        var contact = new MemberContact(member.Name, member.PeerAddress, member.ClientAddress);
+        // A wildcard is not stored, so that the other members keep dialling the address in their own configuration.
+        var peer = HostAndPort.IsWildcard(member.PeerAddress) ? "" : member.PeerAddress;
+        var contact = new MemberContact(member.Name, peer, member.ClientAddress);
         return contact.IsWithinBounds ? contact : MemberContact.Unknown;
     }
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Roles;
 using ActorQuorum.StateMachine;
@@ -9,6 +10,8 @@ namespace ActorQuorum.NodeState;
 /// <summary>The values that a node's actors publish. Each value has one writer, and any thread can read it.</summary>
 internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first)
 {
+    private readonly AdvertisedAddresses _addresses = new(self, firstMembers);
+    private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
     private volatile IReadOnlyList<MemberInfo>? _members;
     private volatile bool _isDetached;
     private volatile bool _isStopping;
@@ -26,7 +29,13 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// <summary>Raised by the ElectionActor when the members change or become known.</summary>
     public event Action? MembersChanged;
 
-    public IReadOnlyList<MemberInfo> Members => _members ?? firstMembers;
+    public IReadOnlyList<MemberInfo> Members => _members ?? FirstMembers;
+
+    /// <summary>The latest configuration in the data directory at the start. It is newer than the node's settings.</summary>
+    public Membership StoredMembers
+    {
+        init => _members = value.Find(self.Id) is null ? null : ToMemberInfos(value);
+    }
 
     /// <summary>
     /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, no other node can
@@ -104,7 +113,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         return id.IsNone ? "nobody" : id.ToString();
     }
 
-    public IReadOnlyList<MemberInfo> FirstMembers => firstMembers;
+    public IReadOnlyList<MemberInfo> FirstMembers => field ??= [.. firstMembers.Select(_addresses.Of)];
 
     /// <summary>Whether the leader could be a new member that this node has not heard of.</summary>
     public bool MayNotKnowItsLeader => Core is { CanVote: false } or { Leader.IsNone: true };
@@ -112,12 +121,12 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
     public bool IsDetached => _isDetached;
 
-    /// <summary>Adopts the members of a committed configuration. Until the first commit, members come from the node's settings.</summary>
+    /// <summary>Adopts the members of a committed configuration. Until then, the members are those of the start.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
     {
         _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
-        _members = [.. configuration.Latest.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
+        _members = ToMemberInfos(configuration.Latest);
 
         // A joining node may replay a configuration from before it was added. That is not a removal.
         _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
@@ -125,20 +134,18 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         MembersChanged?.Invoke();
     }
 
-    /// <summary>Converts a member from the log, filling in missing details from the configured members.</summary>
-    public MemberInfo ToMemberInfo(ClusterMember member)
-    {
-        var configured = firstMembers.FirstOrDefault(other => other.Id == member.Id);
-        var contact = member.Contact.Or(new(configured?.Name ?? "", configured?.PeerAddress ?? "", configured?.ClientAddress ?? ""));
-        return new(member.Id, contact.Name, contact.PeerAddress, contact.ClientAddress) { IsLearner = member.IsLearner };
-    }
+    /// <inheritdoc cref="AdvertisedAddresses.Of(ClusterMember)"/>
+    public MemberInfo ToMemberInfo(ClusterMember member) => _addresses.Of(member);
+
+    private MemberInfo[] ToMemberInfos(Membership membership) =>
+        [.. membership.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
 
     private MemberInfo GetSelf(IReadOnlyList<MemberInfo> members)
     {
         foreach (var member in members)
             if (member.Id == self.Id)
-                return self with { IsLearner = member.IsLearner };
-        return self;
+                return _hasWildcard ? member with { Name = self.Name } : self with { IsLearner = member.IsLearner };
+        return _hasWildcard ? FirstMembers.First(member => member.Id == self.Id) : self;
     }
 
     public ScriptRole RoleAt(RoleChange change) =>

@@ -17,9 +17,37 @@ internal readonly record struct HostAndPort(string Host, int Port)
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_:%");
 
     /// <summary>The host in the format of a URI, with IPv6 in brackets.</summary>
-    public string UriHost => Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]" : Host;
+    public string UriHost => HasIPv6 ? $"[{Host}]" : Host;
 
-    public static HostAndPort Parse(string text)
+    /// <summary>Whether the host is a name, and not an IP address.</summary>
+    public bool HasName => !IPAddress.TryParse(Host, out _);
+
+    /// <summary>Whether the host is 0.0.0.0 or ::, in any spelling. A node can listen there, but other machines cannot dial it.</summary>
+    public bool HasWildcard => IPAddress.TryParse(Host, out var address)
+        && !(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).GetAddressBytes().AsSpan().ContainsAnyExcept((byte)0);
+
+    public bool HasLoopback => IPAddress.TryParse(Host, out var address)
+        ? IPAddress.IsLoopback(address)
+        : Host.Equals("localhost", StringComparison.OrdinalIgnoreCase);
+
+    public bool HasIPv6 => Host.Contains(':', StringComparison.Ordinal);
+
+    /// <summary>Whether the text is an address with a wildcard host.</summary>
+    public static bool IsWildcard(string text) => TryParse(text) is { HasWildcard: true };
+
+    /// <summary>Whether a configured address fits an advertised one. A wildcard fits every host.</summary>
+    public static bool Matches(string configured, string advertised) =>
+        configured.Equals(advertised, StringComparison.OrdinalIgnoreCase)
+        || (TryParse(configured) is { HasWildcard: true } wildcard && wildcard.Port == TryParse(advertised)?.Port);
+
+    /// <summary>Replaces a wildcard with the loopback address, at which this machine reaches the listener.</summary>
+    public HostAndPort OrLoopback() => HasWildcard ? this with { Host = HasIPv6 ? "::1" : "127.0.0.1" } : this;
+
+    public static HostAndPort Parse(string text) => TryParse(text) ?? throw new ArgumentException(
+        $"\"{text}\" is not an address in the form host:port, such as \"127.0.0.1:7101\" or \"[::1]:7101\".", nameof(text));
+
+    /// <summary>Returns null if the text is not an address.</summary>
+    public static HostAndPort? TryParse(string text)
     {
         var colon = text.LastIndexOf(':');
         var host = colon > 0 ? text[..colon] : string.Empty;
@@ -36,8 +64,7 @@ internal readonly record struct HostAndPort(string Host, int Port)
             && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var port)
             && port <= IPEndPoint.MaxPort
             ? new HostAndPort(host, port)
-            : throw new ArgumentException(
-                $"\"{text}\" is not an address in the form host:port, such as \"127.0.0.1:7101\" or \"[::1]:7101\".", nameof(text));
+            : null;
     }
 
     /// <summary>Parses an address to connect to.</summary>
@@ -47,6 +74,7 @@ internal readonly record struct HostAndPort(string Host, int Port)
         : throw new ArgumentException($"\"{text}\" has no port.", nameof(text));
 
     /// <summary>Resolves the host. The result is not cached, because a host's addresses can change.</summary>
+    /// <exception cref="SocketException">The name does not resolve.</exception>
     public async Task<IPAddress[]> ResolveAsync(CancellationToken cancellationToken)
     {
         if (IPAddress.TryParse(Host, out var literal))
@@ -54,8 +82,22 @@ internal readonly record struct HostAndPort(string Host, int Port)
             return [literal];
         }
 
-        var addresses = await Dns.GetHostAddressesAsync(Host, cancellationToken).ConfigureAwait(false);
-        return addresses.Length > 0 ? addresses : throw new SocketException((int)SocketError.HostNotFound);
+        try
+        {
+            // The wait is cancelled separately, because a lookup that has started cannot be cancelled on Linux.
+            var addresses = await Dns.GetHostAddressesAsync(Host, cancellationToken).WaitAsync(cancellationToken).ConfigureAwait(false);
+            if (addresses.Length > 0) return addresses;
+        }
+        catch (SocketException cause) when (cause.SocketErrorCode is SocketError.TryAgain)
+        {
+            throw new SocketException((int)SocketError.TryAgain, "the name does not resolve, or no name server answers");
+        }
+        catch (Exception cause) when (cause is SocketException or ArgumentException)
+        {
+            // The system's messages, such as "No data available", do not mention the name.
+        }
+
+        throw new SocketException((int)SocketError.HostNotFound, "the name does not resolve");
     }
 
     public override string ToString() => $"{UriHost}:{Port}";

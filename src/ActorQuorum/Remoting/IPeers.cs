@@ -23,6 +23,9 @@ internal interface IPeers
 
     PeerConnection GetConnectionStatus(MemberId member);
 
+    /// <summary>Returns the address at which a member is dialled, or null if it is not known.</summary>
+    string? GetDialledAddress(MemberId member) => null;
+
     /// <summary>Returns the highest feature level that a connected member supports. Null if it has sent nothing yet.</summary>
     int? GetSupportedLevel(MemberId member) => null;
 

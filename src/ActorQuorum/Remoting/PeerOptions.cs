@@ -22,6 +22,9 @@ internal sealed record PeerOptions
 
     public IReadOnlyDictionary<MemberId, PeerAddress> Peers { get; init; } = new Dictionary<MemberId, PeerAddress>();
 
+    /// <summary>The addresses to dial instead of the advertised ones, by the member's name (<c>peers.dial</c>).</summary>
+    public IReadOnlyDictionary<string, string> DialAddresses { get; init; } = new Dictionary<string, string>();
+
     /// <summary>
     /// Returns whether messages from unknown nodes of this cluster are currently accepted. Null means never. The constant election
     /// always accepts them. A Raft node accepts them while it has no leader, because a new member may have become the leader.

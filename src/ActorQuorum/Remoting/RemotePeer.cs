@@ -22,6 +22,7 @@ internal sealed class RemotePeer
     {
         var at = HostAndPort.ParseRemote(address.Address);
         (_self, Id, Name) = (self, id, address.Name.Length > 0 ? address.Name : id.ToString());
+        HasName = at.HasName;
         Address = new Address(system.Provider.DefaultAddress.Protocol, system.Name, at.UriHost, at.Port);
 
         // These references do not contain the uid of a process, so they stay valid when the member restarts.
@@ -67,6 +68,12 @@ internal sealed class RemotePeer
 
     /// <summary>The connection state that was last logged. Null if none was logged.</summary>
     public bool? LoggedAsConnected { get; set; }
+
+    /// <summary>What was logged with that state: the resolved address, or why the member cannot be reached.</summary>
+    public string? LoggedDetail { get; set; }
+
+    /// <summary>Whether the member is dialled by a host name.</summary>
+    public bool HasName { get; }
 
     public PeerTraffic Traffic { get; } = new();
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 using Akka.Remote;
 using Microsoft.Extensions.Logging;
@@ -31,6 +32,7 @@ internal sealed partial class RemotePeers
         }
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
+        if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }
 
@@ -45,6 +47,18 @@ internal sealed partial class RemotePeers
         var sender = _peers.ContainsKey(header.From) ? header.From : MemberId.None;
         if (_throttle.Allows($"refused {sender} {refusal.Reason}", periods))
             _logger.LogWarning("Refusing messages from another node ({Reason}): {Text}", refusal.Reason, refusal.Text);
+    }
+
+    /// <summary>Explains why a member that reaches this node cannot be reached in return.</summary>
+    private void CompareAddresses(RemotePeer peer, SenderContact contact)
+    {
+        var (reported, dialled) = (new HostAndPort(contact.Host, contact.Port).ToString(), Format(peer.Address));
+        if (_options.IsVoting || HostAndPort.Matches(reported, dialled) || _options.DialAddresses.ContainsKey(peer.Name)) return;
+        if (!_throttle.Allows($"moved {peer.Id}", LogThrottle.ForeignPeriods)) return;
+        _logger.LogWarning(
+            "Member {Peer} reports the peer address {Reported}, but this node dials {Dialled}. "
+            + "If the member has moved, see docs/guides/move-a-cluster.md.",
+            peer.Name, PeerGate.Sanitize(reported), dialled);
     }
 
     private (RemotePeer? Peer, PeerRefusal? Refusal) AddUnknown(in MessageHeader header)
@@ -108,9 +122,10 @@ internal sealed partial class RemotePeers
     private void OnConnected(RemotePeer peer)
     {
         peer.IsConnected = true;
-        if (peer.LoggedAsConnected == true || _isStopped) return;
-        peer.LoggedAsConnected = true;
-        _logger.LogInformation("Connected to member {Peer} at {Address}.", peer.Name, Format(peer.Address));
+        var resolved = SendQueues.Get(_system).FindResolved(peer.Address) is { } address ? $" ({address})" : "";
+        if ((peer.LoggedAsConnected == true && peer.LoggedDetail == resolved) || _isStopped) return;
+        (peer.LoggedAsConnected, peer.LoggedDetail) = (true, resolved);
+        _logger.LogInformation("Connected to member {Peer} at {Address}.", peer.Name, Format(peer.Address) + resolved);
     }
 
     private void OnLost(RemotePeer peer, string reason)
@@ -120,14 +135,25 @@ internal sealed partial class RemotePeers
 
         // Notify only after clearing IsConnected, so that the NodeActor does not retry its requests over the lost connection.
         if (wasConnected) ReportLost(peer);
-        if (peer.LoggedAsConnected == false || _isStopped || !_throttle.Allows($"lost {peer.Id}")) return;
+        if (_isStopped) return;
+        if (peer.LoggedAsConnected == false)
+        {
+            // The reason includes what a name resolves to, which can change while the member is unreachable.
+            if (!peer.HasName || reason == peer.LoggedDetail || !_throttle.Allows($"reason {peer.Id}")) return;
+            peer.LoggedDetail = reason;
+            _logger.LogInformation(
+                "Member {Peer} at {Address} still cannot be reached: {Reason}.", peer.Name, Format(peer.Address), reason);
+            return;
+        }
+
+        if (!_throttle.Allows($"lost {peer.Id}")) return;
 
         // Members start one after another, so an unreachable member is normal at first.
         if (peer.LoggedAsConnected is null)
             _logger.LogInformation("Member {Peer} at {Address} cannot be reached yet: {Reason}.", peer.Name, Format(peer.Address), reason);
         else
             _logger.LogWarning("The connection to member {Peer} at {Address} was lost: {Reason}.", peer.Name, Format(peer.Address), reason);
-        peer.LoggedAsConnected = false;
+        (peer.LoggedAsConnected, peer.LoggedDetail) = (false, reason);
     }
 
     /// <summary>Greets the disconnected members and returns whether there were any. Unknown peers must reconnect on their own.</summary>

@@ -99,6 +99,8 @@ internal sealed partial class RemotePeers : IPeers
 
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true);
 
+    public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
+
     public int? GetSupportedLevel(MemberId member) =>
         _peers.GetValueOrDefault(member) is { IsConnected: true, SupportedLevel: > 0 and var level } ? level : null;
 
@@ -138,7 +140,8 @@ internal sealed partial class RemotePeers : IPeers
         }
     }
 
-    private RemotePeer CreatePeer(MemberId member, PeerAddress address) => new(_system, _options, member, address);
+    private RemotePeer CreatePeer(MemberId member, PeerAddress address) => new(
+        _system, _options, member, _options.DialAddresses.TryGetValue(address.Name, out var moved) ? new(address.Name, moved) : address);
 
     private void Add(RemotePeer peer)
     {

@@ -17,7 +17,8 @@ internal static class MemberCommand
         "aq member remove n1",
         "aq member list -o json")
     {
-        BuildAdd(), BuildRemove(), BuildPromote(), BuildUpdate(), MembersCommand.Build("list", "aq member list"),
+        BuildAdd(), BuildRemove(), BuildPromote(), BuildUpdate(), MoveLeaderCommand.Build(),
+        MembersCommand.Build("list", "aq member list"),
     };
 
     private static DocumentedCommand BuildAdd()
@@ -92,7 +93,7 @@ internal static class MemberCommand
         var client = MemberSyntax.Address("--client", "The new address for clients.");
         var command = new DocumentedCommand(
             "update",
-            "Changes the addresses of a member. Restart it with the new addresses afterwards.",
+            "Changes the stored addresses of a member. Stop the member first, and start it with the new addresses afterwards.",
             "aq member update n4 --peer 10.0.0.4:7104",
             "aq member update n4 --client 10.0.0.4:2394")
         {

@@ -4,6 +4,8 @@ using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Commands.Tools;
@@ -71,7 +73,8 @@ internal static class CertsCommand
     private static void Create(string directory, Node[] nodes, string[] users, TimeSpan lifetime)
     {
         using var folder = new CertificateFolder(directory, DateTimeOffset.UtcNow, lifetime);
-        foreach (var node in nodes) folder.AddNode(node.Name, node.Hosts);
+        foreach (var node in nodes.GroupBy(node => node.Name))
+            AddNode(folder, node.Key, [.. node.SelectMany(each => each.Hosts).Distinct()]);
         foreach (var user in users) folder.AddUser(user);
         var summary = folder.Created.Count == 0 ? "All files already exist" : $"Created {string.Join(", ", folder.Created)}";
         Console.WriteLine($"{summary} in {folder.Paths.Folder}.");
@@ -95,16 +98,41 @@ internal static class CertsCommand
             """);
     }
 
-    private static IEnumerable<Node> LoadNodes(string config) =>
-        NodeOptionsReader.LoadMembers(config)
-            .Select(member => new Node(member.Name, [GetHost(member.PeerAddress), GetHost(member.ClientAddress)]));
+    private static void AddNode(CertificateFolder folder, string name, string[] hosts)
+    {
+        var wildcards = Array.FindAll(hosts, host => new HostAndPort(host, 0).HasWildcard);
+        if (wildcards.Length > 0)
+            Console.Error.WriteLine(
+                $"warning: nobody dials {name} at {wildcards[0]}, so its certificate leaves that address out. "
+                + $"If other machines connect to it, pass its host name or IP address: {name}=HOST.");
+        string[] dialled = [.. hosts.Except(wildcards)];
+        folder.AddNode(name, dialled);
+        if (folder.FindMissingHosts(name, dialled) is not [_, ..] missing) return;
+        Console.Error.WriteLine(
+            $"warning: {folder.Paths.GetCertificatePath(name)} exists, but is not valid for {string.Join(", ", missing)}. "
+            + "Delete it, and run this command again.");
+    }
 
-    private static string GetHost(string address) => address[..address.LastIndexOf(':')].Trim('[', ']');
+    /// <summary>Includes the hosts that a node on this machine would advertise in place of wildcards.</summary>
+    private static IEnumerable<Node> LoadNodes(string config)
+    {
+        MemberInfo[] members =
+        [
+            .. NodeOptionsReader.LoadMembers(config)
+                .Select((member, i) => new MemberInfo(new((ulong)i + 1), member.Name, member.PeerAddress, member.ClientAddress)),
+        ];
+        return members.Select(member => new Node(
+            member.Name, [.. GetHosts(member), .. GetHosts(new AdvertisedAddresses(member, members).Of(member))]));
+    }
+
+    private static IEnumerable<string> GetHosts(MemberInfo member) =>
+        ((string[])[member.PeerAddress, member.ClientAddress]).Select(address => HostAndPort.TryParse(address)?.Host).OfType<string>();
 
     private static Node? Parse(string word, Action<string> fail)
     {
         var equals = word.IndexOf('=', StringComparison.Ordinal);
         var hosts = equals < 0 ? [] : word[(equals + 1)..].Split(',', StringSplitOptions.RemoveEmptyEntries);
+        hosts = Array.ConvertAll(hosts, host => host.Trim('[', ']'));
         if (equals > 0 && hosts.Length > 0 && MembersReader.ValidateName(word[..equals]) is null && hosts.All(IsHost))
             return new(word[..equals], hosts);
         fail($"'{word}' is not NAME=HOST,..., such as n1=10.0.0.1,n1.example.org.");

@@ -52,6 +52,6 @@ internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers,
             logger.LogWarning(
                 "{Node} has had no leader for {Seconds:0} s: {Needed} of {All} members are needed, but {Missing} cannot be reached",
                 self.Name, silence.TotalSeconds, needed, voters.Count,
-                string.Join(", ", missing.Select(member => $"{member.Name} ({member.PeerAddress})")));
+                string.Join(", ", missing.Select(member => $"{member.Name} ({peers.GetDialledAddress(member.Id) ?? member.PeerAddress})")));
     }
 }

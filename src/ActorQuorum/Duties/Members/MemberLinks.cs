@@ -12,6 +12,7 @@ internal sealed class MemberLinks(DutyContext context) : IDuty
     private static readonly TimeSpan s_disconnectDelay = TimeSpan.FromSeconds(1);
 
     private readonly NodeSetup _node = context.Node;
+    private readonly AddressLog _addresses = new(context.Node.Logger, context.Node.Options, context.Node.Self, context.Node.View);
     private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
     private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Node.Self)];
 
@@ -28,6 +29,7 @@ internal sealed class MemberLinks(DutyContext context) : IDuty
 
     public void Handle(object message)
     {
+        if (message is ConfigurationInUse any) _addresses.Check(any);
         if (message is ConfigurationInUse { Latest.Members.IsEmpty: false } configuration) Connect(configuration);
         else if (message is PeerLost(var peer) && _node.Tally.FindPeer(peer) is { } tally) tally.ConnectionsLost++;
     }

@@ -5,6 +5,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Hosting;
+using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
@@ -47,15 +48,17 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         NodeServices services, ClusterIdentity identity, NodeStorage storage, Func<int> clusterLevel, CancellationToken cancellationToken)
     {
         var options = services.Options;
-        var address = HostAndPort.Parse(identity.Self.PeerAddress);
+        var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
+        var address = HostAndPort.Parse(addresses.Of(identity.Self).PeerAddress);
+        var listen = options.PeerListenAddress ?? (HostAndPort.IsWildcard(identity.Self.PeerAddress) ? identity.Self.PeerAddress : null);
+        var members = identity.Members.Select(member => stored.Find(member.Id) is { } known ? addresses.Of(known) : addresses.Of(member));
         var frames = services.Builder.CreateFrameTransport is { } create
             ? new FrameNetwork(create, options, services.Loggers, services.Time, identity, storage.ClusterId)
             : null;
-
-        // Use the thread pool, because creating an actor system blocks.
-        var system = await Task.Run(() => NodeSystem.Create(new()
+        var system = await NodeSystem.CreateAsync(new()
         {
             Address = address,
+            Listen = listen is null ? null : HostAndPort.Parse(listen),
             IsInsecure = options.HasInsecurePeers,
             Runtime = options.Runtime,
             HasStorageThread = services.Builder.Processors.Count > 0,
@@ -63,14 +66,14 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
             Frames = frames,
             Loggers = services.Loggers,
-        }), cancellationToken).ConfigureAwait(false);
+        }, cancellationToken).ConfigureAwait(false);
         return new(services, system, new()
         {
             ClusterId = storage.ClusterId,
             Self = identity.Self.Id,
             Incarnation = storage.Incarnation,
             Contact = new(identity.Self.Name, address.Host, address.Port, BirthMs: 0),
-            Peers = identity.Members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
+            Peers = members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
                 .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
             ClusterLevel = clusterLevel,
             UnknownPeerLimit = Membership.MaxMembers,

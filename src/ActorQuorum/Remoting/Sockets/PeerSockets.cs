@@ -20,11 +20,9 @@ internal static class PeerSockets
         Socket? socket = null;
         try
         {
-            var resolved = await address.ResolveAsync(cancellationToken).ConfigureAwait(false);
-
-            // Prefer IPv4. Listening on just one of the resolved addresses is enough, because peers try them all.
-            var chosen = Array.Find(resolved, a => a.AddressFamily == AddressFamily.InterNetwork) ?? resolved[0];
+            var chosen = await OwnAddress.ResolveAsync(address.Host, cancellationToken).ConfigureAwait(false);
             socket = new Socket(chosen.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            if (chosen.Equals(IPAddress.IPv6Any)) socket.DualMode = true;
 
             // On Unix, .NET already sets SO_REUSEADDR, so connections in TIME_WAIT do not prevent a restart. Do not set ReuseAddress:
             // it also sets SO_REUSEPORT, which would let two nodes silently share a port.
@@ -41,42 +39,46 @@ internal static class PeerSockets
         catch (SocketException e)
         {
             socket?.Dispose();
-            throw new IOException($"Cannot listen for peers on {address}: {Advice(e)}", e);
+            throw CannotListen(address, e);
         }
     }
+
+    public static IOException CannotListen(HostAndPort address, SocketException cause) =>
+        new($"Cannot listen for peers on {address}: {Advice(address, cause)}", cause);
 
     /// <summary>
     /// Connects to the first of the host's addresses that responds. Each attempt starts with a different address, because an
     /// unresponsive address uses up the whole timeout.
     /// </summary>
+    /// <exception cref="SocketException">No address responds. For a name, the message lists the addresses that were tried.</exception>
     public static async Task<Socket> DialAsync(
-        HostAndPort address, int attempt, TimeSpan stallTimeout, CancellationToken cancellationToken)
+        HostAndPort address, IPAddress[] resolved, int attempt, TimeSpan stallTimeout, CancellationToken cancellationToken)
     {
-        SocketException? failure = null;
-        var resolved = await address.ResolveAsync(cancellationToken).ConfigureAwait(false);
-        for (var i = 0; i < resolved.Length; i++)
+        List<string> failures = [];
+        var error = SocketError.TimedOut;
+        for (var i = 0; i < resolved.Length && (i == 0 || !cancellationToken.IsCancellationRequested); i++)
         {
-            var candidate = resolved[(attempt + i) % resolved.Length];
-            var socket = new Socket(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+            var candidate = new IPEndPoint(resolved[((attempt % resolved.Length) + i) % resolved.Length], address.Port);
+            Socket? socket = null;
             try
             {
+                socket = new Socket(candidate.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
                 Tune(socket, stallTimeout);
-                await socket.ConnectAsync(new IPEndPoint(candidate, address.Port), cancellationToken).ConfigureAwait(false);
+                await socket.ConnectAsync(candidate, cancellationToken).ConfigureAwait(false);
                 return socket;
             }
-            catch (SocketException e)
+            catch (Exception cause) when (cause is SocketException or OperationCanceledException)
             {
-                failure = e;
-                socket.Dispose();
-            }
-            catch (OperationCanceledException)
-            {
-                socket.Dispose();
-                throw;
+                socket?.Dispose();
+                (error, var reason) = cause is SocketException failure
+                    ? (failure.SocketErrorCode, failure.Message.TrimEnd('.'))
+                    : (SocketError.TimedOut, "it did not answer in time");
+                failures.Add(address.HasName ? $"{candidate.Address} ({reason})" : reason);
             }
         }
 
-        throw failure!;
+        var tried = string.Join(", ", failures.Order(StringComparer.Ordinal));
+        throw new SocketException((int)error, address.HasName ? $"the name resolves to {tried}" : tried);
     }
 
     /// <summary>
@@ -104,16 +106,18 @@ internal static class PeerSockets
         }
     }
 
-    private static string Advice(SocketException e) => e.SocketErrorCode switch
+    private static string Advice(HostAndPort address, SocketException e) => e.SocketErrorCode switch
     {
         SocketError.AddressAlreadyInUse =>
-            "the address is in use, possibly by another instance of this node. Stop that process, or change this member's peer address.",
+            "the address is in use, possibly by another instance of this node. "
+            + "Stop that process, or change this member's peer address or peers.listen.",
         SocketError.AddressNotAvailable =>
-            "this machine does not have that address. Correct this member's peer address.",
+            $"{(address.HasName ? e.Message : "this machine does not have that address")}. "
+            + "Correct the address. Behind NAT or in a container, set peers.listen to an address of this machine, or to 0.0.0.0:PORT.",
         SocketError.AccessDenied =>
             "permission denied. Choose a port above 1023, or one that is not reserved.",
         SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData =>
-            "the name does not resolve. Correct this member's peer address, or use an IP address.",
+            "the name does not resolve. Correct it, use an IP address, or set peers.listen.",
         _ => $"{e.Message} ({e.SocketErrorCode}).",
     };
 }

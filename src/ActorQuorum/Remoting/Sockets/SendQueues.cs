@@ -1,8 +1,9 @@
+using System.Net;
 using Akka.Actor;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Measures the send queues of an actor system's sockets. Akka.Remote gives no access to its transports.</summary>
+/// <summary>Shows the open sockets of an actor system and their send queues. Akka.Remote gives no access to its transports.</summary>
 internal sealed class SendQueues : IExtension
 {
     private volatile IEnumerable<SocketAssociation> _open = [];
@@ -12,10 +13,16 @@ internal sealed class SendQueues : IExtension
     /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
     public void Observe(IEnumerable<SocketAssociation> open) => _open = open;
 
-    public PeerQueue Measure(Address peer) => _open
-        .Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port)
+    public PeerQueue Measure(Address peer) => Find(peer)
         .Select(association => association.Queue)
         .Aggregate(default(PeerQueue), (sum, queue) => new(sum.Messages + queue.Messages, sum.Bytes + queue.Bytes));
+
+    /// <summary>Returns the address that a connected member's name resolved to, or null.</summary>
+    public IPAddress? FindResolved(Address peer) =>
+        Find(peer).Select(association => association.Resolved).OfType<IPAddress>().FirstOrDefault();
+
+    private IEnumerable<SocketAssociation> Find(Address peer) =>
+        _open.Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port);
 
     private sealed class Provider : ExtensionIdProvider<SendQueues>
     {

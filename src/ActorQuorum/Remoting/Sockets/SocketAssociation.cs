@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Platform.Threads;
@@ -45,6 +46,9 @@ internal sealed class SocketAssociation : AssociationHandle
         // The read loop must not run on the thread of the actor that registers the handler.
         ReadHandlerSource = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
+
+    /// <summary>The address that the dialled name resolved to. Null if no name was dialled.</summary>
+    public IPAddress? Resolved { get; init; }
 
     public Task Closed => _closed.Task;
 

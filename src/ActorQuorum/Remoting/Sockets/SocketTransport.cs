@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Authentication;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using Akka.Actor;
@@ -25,9 +24,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     private readonly ConcurrentDictionary<SocketAssociation, bool> _open = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly PendingConnections _pending;
-    private readonly DialBackoff _backoff = new(TimeProvider.System);
+    private readonly PeerDialer _dialer;
     private Address? _local;
-    private int _dials;
 
     public SocketTransport(ActorSystem system, Config config)
     {
@@ -38,6 +36,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         MaximumPayloadBytes = Options.MaxFrameBytes;
         _log = Logging.GetLogger(system, typeof(SocketTransport));
         _identity = TlsIdentity.Load(config.GetConfig("tls"), OnReload);
+        _dialer = new(this, _identity, _stopping.Token);
         _pending = new PendingConnections(Options.MaxPendingConnections);
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
@@ -64,7 +63,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     }
 
     public override Task<AssociationHandle> Associate(Address remoteAddress) =>
-        Task.Run(() => AssociateAsync(remoteAddress)); // Akka calls this on the event loop, where a handshake would take too long.
+        Task.Run(() => _dialer.AssociateAsync(remoteAddress)); // Akka calls this on the event loop, where a handshake would take too long.
 
     public override async Task<bool> Shutdown()
     {
@@ -84,6 +83,15 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     {
         // Ignore the port, because the peer uses a new one for each connection.
         if (_throttle.Allows($"{kind} {peer.Host}", periods)) _log.Warning(text);
+    }
+
+    public SocketAssociation Open(Stream stream, FrameBuffer received, Address remote, IPAddress? resolved = null)
+    {
+        var association = new SocketAssociation(this, stream, received, _local!, remote) { Resolved = resolved };
+        _open.TryAdd(association, true);
+        association.Start();
+        if (_stopping.IsCancellationRequested) association.Close(DisassociateInfo.Shutdown);
+        return association;
     }
 
     public void Forget(SocketAssociation association) => _open.TryRemove(association, out _);
@@ -114,54 +122,6 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         }
 
         _log.Warning("Peers do not use TLS: anyone who can reach {0} can join, or act as a member. Protect this port.", address);
-    }
-
-    private async Task<AssociationHandle> AssociateAsync(Address remoteAddress)
-    {
-        await _backoff.WaitAsync(remoteAddress, _stopping.Token).ConfigureAwait(false);
-        try
-        {
-            var association = await DialAsync(remoteAddress).ConfigureAwait(false);
-            _backoff.OnConnected(remoteAddress);
-            return association;
-        }
-        catch
-        {
-            _backoff.OnFailed(remoteAddress);
-            throw;
-        }
-    }
-
-    private async Task<AssociationHandle> DialAsync(Address remoteAddress)
-    {
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-        timeout.CancelAfter(Options.ConnectTimeout);
-        var host = remoteAddress.Host.Trim('[', ']');
-        var at = new HostAndPort(host, remoteAddress.Port ?? 0);
-        var socket = await PeerSockets.DialAsync(at, Interlocked.Increment(ref _dials) & int.MaxValue, Options.StallTimeout, timeout.Token)
-            .ConfigureAwait(false);
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
-        string? refusal = null;
-        try
-        {
-            if (_identity is not null)
-            {
-                var sslStream = new SslStream(stream);
-                stream = sslStream;
-                var tls = _identity.Current.CreateClientOptions(host, reason => refusal = reason);
-                await sslStream.AuthenticateAsClientAsync(tls, timeout.Token).ConfigureAwait(false);
-            }
-
-            return Open(stream, new FrameBuffer(stream), remoteAddress);
-        }
-        catch (Exception cause)
-        {
-            await stream.DisposeAsync().ConfigureAwait(false);
-            var problem = $"the TLS handshake failed ({refusal ?? cause.Message.TrimEnd('.')}).";
-            if (cause is AuthenticationException)
-                Warn($"dial {at}", remoteAddress, $"Cannot connect to {at}: {problem}", LogThrottle.ForeignPeriods);
-            throw new InvalidAssociationException(problem, cause);
-        }
     }
 
     private async Task AcceptAsync(Socket listening, Task<IAssociationEventListener> whenReady)
@@ -196,6 +156,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         Stream stream = new NetworkStream(socket, ownsSocket: true);
         var received = default(FrameBuffer);
         var caller = (socket.RemoteEndPoint as IPEndPoint) ?? new IPEndPoint(IPAddress.None, 0);
+        if (caller.Address.IsIPv4MappedToIPv6) caller = new(caller.Address.MapToIPv4(), caller.Port);
         var remote = CreateAddress(caller.Address.ToString(), caller.Port);
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         handshake.CancelAfter(Options.HandshakeTimeout);
@@ -221,7 +182,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             }
 
             listener.Notify(new InboundAssociation(Open(stream, received, remote)));
-            _backoff.Reset();
+            _dialer.ResetBackoff();
         }
 #pragma warning disable CA1031 // Bad input from an unknown peer must affect only its own connection.
         catch (Exception cause)
@@ -252,15 +213,6 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         if (busiest is null || busiest.Key == remote.Host) return false;
         busiest.First().Close(DisassociateInfo.Unknown);
         return true;
-    }
-
-    private SocketAssociation Open(Stream stream, FrameBuffer received, Address remote)
-    {
-        var association = new SocketAssociation(this, stream, received, _local!, remote);
-        _open.TryAdd(association, true);
-        association.Start();
-        if (_stopping.IsCancellationRequested) association.Close(DisassociateInfo.Shutdown);
-        return association;
     }
 
     // Uses UriHost, because Akka formats and parses addresses as URIs.

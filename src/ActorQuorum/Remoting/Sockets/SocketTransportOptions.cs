@@ -15,8 +15,13 @@ internal sealed class SocketTransportOptions(Config config)
     public int Port { get; } = config.GetInt("port");
 
     public HostAndPort Listen { get; } = new(
-        config.GetString("listen-hostname") is { Length: > 0 } host ? host : config.GetString("hostname"),
-        config.GetString("listen-port") is { Length: > 0 } ? config.GetInt("listen-port") : config.GetInt("port"));
+        config.GetString(FindListenKey(config, "hostname")).Trim('[', ']'), config.GetInt(FindListenKey(config, "port")));
+
+    public TimeSpan NameTimeout { get; } = config.GetTimeSpan("name-timeout");
+
+    public TimeSpan NameCheckInterval { get; } = config.GetTimeSpan("name-check-interval", allowInfinite: false) is { Ticks: > 0 } interval
+        ? interval
+        : throw new InvalidOperationException("akka.remote.socket.name-check-interval must be above zero.");
 
     public bool IsInsecure { get; } = config.GetBoolean("insecure");
 
@@ -33,6 +38,9 @@ internal sealed class SocketTransportOptions(Config config)
     public int MaxPendingConnections { get; } = config.GetInt("pending-connections");
 
     public int MaxConnections { get; } = config.GetInt("connections");
+
+    private static string FindListenKey(Config config, string key) =>
+        Array.Find([$"listen-{key}", $"bind-{key}"], path => !string.IsNullOrEmpty(config.GetString(path))) ?? key;
 }
 
 internal sealed class ListeningSocketSetup(Socket socket) : Setup

@@ -1,0 +1,61 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.Cli.Commands.Clusters;
+
+/// <summary><c>member move-leader</c>: etcd's MoveLeader call, which only the leader accepts.</summary>
+internal static class MoveLeaderCommand
+{
+    public static Command Build()
+    {
+        var successor = MemberSyntax.ExistingMember();
+        var client = new ClientOptions(OutputFormat.Simple);
+        var command = new DocumentedCommand(
+            "move-leader", "Hands the leadership over to a member. One of the endpoints must be the leader.", "aq member move-leader n2")
+        {
+            successor,
+        };
+        client.AddTo(command);
+        command.SetAction(async (parsed, _) =>
+        {
+            using var etcd = client.Connect(parsed);
+            var members = (await etcd.MembersAsync(isLinearizable: true)).Members;
+            var target = MemberSyntax.Find(members, [parsed.GetRequiredValue(successor)])[0];
+            var leader = await FindLeaderAsync(etcd, members);
+            try
+            {
+                await leader.CallAsync(
+                    (node, options) => node.Maintenance.MoveLeaderAsync(new() { TargetID = target.ID }, options), client.Timeout(parsed));
+            }
+            catch (CallFailedException e)
+            {
+                throw new CommandFailedException(ExitCode.Failed, $"{leader.Address}: {e.Message}. `aq status` shows who leads now.", e);
+            }
+
+            if (client.Format(parsed) == OutputFormat.Simple) Console.WriteLine($"Member {Show.Id(target.ID)} is the leader");
+            else MemberOutput.Print([target], client.Format(parsed));
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    private static async Task<Endpoint> FindLeaderAsync(EtcdClient etcd, IEnumerable<Member> members)
+    {
+        var hint = "";
+        await foreach (var asked in Task.WhenEach(etcd.Endpoints.Select(async endpoint => (endpoint, await etcd.StatusAsync(endpoint)))))
+        {
+            if (!asked.IsCompletedSuccessfully) continue;
+            var (endpoint, status) = await asked;
+            if (status.Leader == status.Header.MemberId) return endpoint;
+            if (members.FirstOrDefault(member => member.ID == status.Leader) is { ClientURLs: [var url, ..] } leader)
+                hint = $" The leader is {leader.Name}: pass --endpoints {url}.";
+        }
+
+        throw new CommandFailedException(ExitCode.Failed, $"none of the endpoints is the leader.{hint}");
+    }
+}

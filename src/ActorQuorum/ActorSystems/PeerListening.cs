@@ -1,0 +1,65 @@
+using System.Net.Sockets;
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Sockets;
+using Akka.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Hosting;
+
+/// <summary>Determines where a node listens for peers. This precedes Akka's start, which cannot wait long or be cancelled.</summary>
+internal static class PeerListening
+{
+    private const string Section = "akka.remote.socket";
+
+    /// <summary>Returns the options with an IP address in place of the name to listen on.</summary>
+    /// <exception cref="IOException">The name did not resolve to an address of this machine in time.</exception>
+    public static async Task<NodeSystemOptions> ResolveAsync(NodeSystemOptions options, CancellationToken cancellationToken)
+    {
+        if (ReadSocketOptions(options) is not { Listen: var listen } socket) return options;
+        var logger = options.Loggers.CreateLogger("ActorQuorum.Transport");
+        WarnOfUnknownKeys(options.Akka, logger);
+        if (listen != options.Address)
+            logger.LogInformation("Listening on {Listen} for the other members, which dial {Advertised}", listen, options.Address);
+        if (!listen.HasName) return options;
+        try
+        {
+            var address = await OwnAddress.ResolveAsync(listen.Host, socket.NameTimeout, logger, cancellationToken).ConfigureAwait(false);
+            var resolved = ConfigurationFactory.ParseString($"{Section}.listen-hostname = \"{address}\"");
+            return options with { Akka = resolved.WithFallback(options.Akka ?? Config.Empty) };
+        }
+        catch (SocketException cause)
+        {
+            throw PeerSockets.CannotListen(listen, cause);
+        }
+    }
+
+    /// <summary>Returns null if the node uses another transport, or if a value is invalid. Akka's start reports such a value.</summary>
+    private static SocketTransportOptions? ReadSocketOptions(NodeSystemOptions options)
+    {
+        try
+        {
+            var settings = NodeSystemSettings.Create(options);
+            return settings.GetStringList("akka.remote.enabled-transports", []).Contains(Section) ? new(settings.GetConfig(Section)) : null;
+        }
+#pragma warning disable CA1031 // Akka's reader throws many types of exceptions.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Akka ignores unknown keys, and users know keys of other transports, such as <c>public-hostname</c>.</summary>
+    private static void WarnOfUnknownKeys(Config? settings, ILogger logger)
+    {
+        var known = AkkaDefaults.Settings.GetValue(Section).GetObject().Items;
+        foreach (var key in settings?.GetValue(Section)?.GetObject()?.Items.Keys.AsEnumerable() ?? [])
+        {
+            if (known.ContainsKey(key) || key == "applied-adapters") continue;
+            logger.LogWarning(
+                "{Section}.{Key} has no effect. A node advertises its peer address in cluster.members, and listens on peers.listen",
+                Section, key);
+        }
+    }
+}

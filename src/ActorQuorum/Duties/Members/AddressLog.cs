@@ -1,0 +1,90 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>
+/// Logs where the node's configuration differs from the stored members, and which addresses replace its wildcards. Otherwise an
+/// operator would change an address in the configuration, and wonder why that has no effect.
+/// </summary>
+internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId self, NodeView view)
+{
+    private HashSet<string> _differences = [];
+    private bool _hasStarted;
+
+    public void Check(ConfigurationInUse configuration)
+    {
+        var (isStart, stored) = (!_hasStarted, configuration.Latest);
+        if (!isStart && !configuration.IsCommitted) return;
+        _hasStarted = true;
+        if (isStart) LogWildcards();
+
+        // A joining node may replay a configuration from before it was added.
+        if (stored.Find(self) is null) return;
+        if (isStart) LogNames(stored);
+        string[] differences = [.. stored.Members.SelectMany(FindDifferences)];
+
+        // Later differences come from `aq member update`, so the operator expects them.
+        foreach (var difference in differences.Where(difference => !_differences.Contains(difference)))
+            logger.Log(isStart ? LogLevel.Warning : LogLevel.Information, "{Difference}", difference);
+        if (differences.Length == 0 && _differences.Count > 0)
+            logger.LogInformation("The addresses in the configuration of {Node} now match the stored members", options.Name);
+        _differences = [.. differences];
+    }
+
+    private void LogWildcards()
+    {
+        var (configured, advertised) = (options.Members.First(member => member.Name == options.Name), view.Status.Self);
+        LogWildcard("peer", configured.PeerAddress, advertised.PeerAddress, "peers.listen");
+        LogWildcard("client", configured.ClientAddress, advertised.ClientAddress, "server.listen");
+    }
+
+    private void LogWildcard(string kind, string configured, string advertised, string listenKey)
+    {
+        if (!HostAndPort.IsWildcard(configured)) return;
+        logger.LogWarning(
+            "Other machines cannot dial {Configured}, so {Node} advertises {Advertised}. "
+            + "Set {Key} to the address that they should dial, and put the wildcard in {ListenKey}",
+            configured, options.Name, advertised.Length > 0 ? advertised : $"no {kind} address",
+            $"cluster.members.{options.Name}.{kind}", listenKey);
+    }
+
+    private void LogNames(Membership stored)
+    {
+        // The configuration of a node that joined needs to list only that node.
+        var isFounder = options.Members.Count == view.FirstMembers.Count
+            && options.Members.All(member => view.FirstMembers.Any(first => first.Name == member.Name));
+        var names = stored.Members.Select(view.ToMemberInfo).Select(member => member.Name.Length > 0 ? member.Name : member.PeerAddress)
+            .Order(StringComparer.Ordinal).ToList();
+        var configured = options.Members.Select(member => member.Name).ToList();
+        if (configured.All(names.Contains) && (!isFounder || names.Count == configured.Count)) return;
+        logger.LogInformation(
+            "The configuration of {Node} lists {Configured}, but the stored members are {Stored}. The stored members count. "
+            + "Keep the names in cluster.members as they are, and use `aq member add` or `aq member remove` to change the members",
+            options.Name, string.Join(", ", configured), string.Join(", ", names));
+    }
+
+    private IEnumerable<string> FindDifferences(ClusterMember member)
+    {
+        var (stored, isSelf) = (view.ToMemberInfo(member), member.Id == self);
+        var name = isSelf ? options.Name : view.FirstMembers.FirstOrDefault(first => first.Id == member.Id)?.Name ?? stored.Name;
+        if (options.Members.FirstOrDefault(other => other.Name == name) is not { } configured) yield break;
+        if (Differs(configured.PeerAddress, stored.PeerAddress))
+            yield return Describe("peer", configured.PeerAddress, stored.PeerAddress, "Members dial the stored address");
+        if (Differs(configured.ClientAddress, stored.ClientAddress))
+            yield return Describe("client", configured.ClientAddress, stored.ClientAddress, "Clients are given the stored address");
+
+        string Describe(string kind, string inFile, string inLog, string effect) =>
+            $"The {kind} address of {name} is {inFile} in the configuration, but {inLog} in the stored members. {effect}. "
+            + $"If it is out of date, run `aq member update {stored.Name} --{kind} {inFile}` "
+            + "(docs/guides/move-a-cluster.md). Otherwise, correct the configuration";
+    }
+
+    /// <summary>A wildcard only says where the node listens, and a port mapping may lie between it and the stored address.</summary>
+    private static bool Differs(string configured, string stored) =>
+        configured.Length > 0 && stored.Length > 0 && !HostAndPort.IsWildcard(configured) && !HostAndPort.Matches(configured, stored);
+}
