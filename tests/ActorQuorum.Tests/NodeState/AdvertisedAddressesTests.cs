@@ -54,5 +54,5 @@ public sealed class AdvertisedAddressesTests
         AdvertisedAddresses.ForChange(new("", "", "[::]:9"), [s_self], s_self.Id).ShouldBe(new("", "", "10.0.0.1:9"));
     }
 
-    private static ClusterMember Stored(string peer, string client) => new(new(2), 1) { Contact = new("n2", peer, client) };
+    private static ClusterMember Stored(string peer, string client) => new(new(2), 1) { IsVoter = true, Contact = new("n2", peer, client) };
 }

@@ -38,7 +38,8 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
 
     private void LogWildcards()
     {
-        var (configured, advertised) = (options.Members.First(member => member.Name == options.Name), view.Status.Self);
+        if (options.Members.FirstOrDefault(member => member.Name == options.Name) is not { } configured) return;
+        var advertised = view.Status.Self;
         LogWildcard("peer", configured.PeerAddress, advertised.PeerAddress, "peers.listen");
         LogWildcard("client", configured.ClientAddress, advertised.ClientAddress, "server.listen");
     }
