@@ -23,11 +23,17 @@ internal interface IPeers
 
     PeerConnection GetConnectionStatus(MemberId member);
 
+    /// <summary>Returns the address at which a member is dialled, or null if it is not known.</summary>
+    string? GetDialledAddress(MemberId member) => null;
+
     /// <summary>Returns the highest feature level that a connected member supports. Null if it has sent nothing yet.</summary>
     int? GetSupportedLevel(MemberId member) => null;
 
     /// <summary>The default is for peers without sockets, which have no queue.</summary>
     PeerQueue MeasureQueue(MemberId member) => default;
+
+    /// <summary>Returns null for an unknown member, and for peers that do not serialize their messages.</summary>
+    PeerTraffic? GetTraffic(MemberId member) => null;
 }
 
 /// <summary>A message from a member that passed every check on receipt.</summary>
