@@ -29,6 +29,7 @@ internal static class CommandLine
         ("lock", LockCommand.Build),
         ("elect", ElectCommand.Build),
         ("status", StatusCommand.Build),
+        ("health", HealthCommand.Build),
         ("members", MembersCommand.Build),
         ("member", MemberCommand.Build),
         ("user", UserCommand.Build),
