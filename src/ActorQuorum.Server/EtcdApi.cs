@@ -29,6 +29,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly GrpcMiddleware _grpc;
     private readonly JsonGateway _gateway;
     private readonly NodePages _pages;
+    private readonly NodePages _monitoringPages;
     private readonly BrowserCheck _browsers;
     private readonly OpenApiWarning _openWarning;
 
@@ -48,6 +49,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
             leader, new(messageLimitBytes, Budget, time), Budget, _services.Streams, _services.Clients, Instruments, _services.Startup);
         _gateway = new(_services.Methods, leader, messageLimitBytes, Budget, _services.Streams, _services.Clients, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);
+        _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
         _browsers = new(node, server);
         _openWarning = new(node, time, log);
     }
@@ -74,6 +76,21 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
                 ? HandleShortCallAsync(context, route)
                 : HandleLongCallAsync(context, route);
         return IsLongJsonCall(request.Path.Value!) ? HandleLongCallAsync(context, route: null) : HandleShortCallAsync(context, route: null);
+    }
+
+    /// <summary>Handles a request at a monitoring address, which serves only the health, version and metrics pages.</summary>
+    public async Task HandleMonitoringAsync(HttpContext context)
+    {
+        try
+        {
+            if (_browsers.Validate(context.Request) is { } refusal) await HttpReply.Failure(refusal).SendAsync(context);
+            else if (_monitoringPages.Find(context.Request.Path.Value!) is { } page) await ServePageAsync(context, page);
+            else await HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
+        }
+        catch (Exception error) when (error.IsClientDisconnect(context))
+        {
+            // The client has disconnected, so no response is needed.
+        }
     }
 
     /// <inheritdoc cref="OpenApiWarning.Start"/>

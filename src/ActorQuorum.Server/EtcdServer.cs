@@ -1,23 +1,18 @@
 using System.Net;
-using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server;
 
 /// <summary>Serves a node to clients on one port: etcd's v3 API over gRPC and JSON, and the health, version and metrics pages.</summary>
 public sealed partial class EtcdServer : IAsyncDisposable
 {
-    // How long a new connection may take to send its first bytes. Real clients send them immediately, and a silent connection wastes
-    // a slot.
-    private static readonly TimeSpan s_firstLineTimeout = TimeSpan.FromSeconds(10);
+    // Probes and scrapers need few connections. These come out of the file descriptors that ConnectionLimit reserves.
+    private const int MaxMonitoringConnections = 64;
 
     private readonly SharedPort _port;
     private readonly EtcdApi _api;
@@ -32,6 +27,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
     public string? AdminAddress { get; private set; }
 
     internal IReadOnlyList<string> Addresses { get; private init; } = [];
+
+    internal IReadOnlyList<string> MonitoringAddresses { get; private init; } = [];
 
     internal int Connections => _port.Connections;
 
@@ -74,8 +71,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
     internal static async Task CheckAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
         var (log, time) = (loggers.CreateLogger<EtcdServer>(), TimeProvider.System);
-        var addresses = GetClientAddresses(options);
-        if (options.Server.AdminAddress is { } admin) addresses = [.. addresses, ListenAddress.ForAdmin(admin)];
+        IEnumerable<ListenAddress> addresses =
+            [.. GetClientAddresses(options), .. options.Server.MonitoringAddresses.Select(ListenAddress.ForMonitoring)];
+        if (options.Server.AdminAddress is { } admin) addresses = addresses.Append(ListenAddress.ForAdmin(admin));
         foreach (var address in addresses) address.CheckFree(await address.ResolveAsync(log, time, cancellationToken));
         if (options.Server.Tls is { } tls) _ = new ClientTls(tls, new(NullLogger.Instance, time), NullLogger.Instance, time);
     }
@@ -119,41 +117,32 @@ public sealed partial class EtcdServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(metrics);
         ArgumentNullException.ThrowIfNull(loggers);
         var log = loggers.CreateLogger<EtcdServer>();
-        var options = KestrelSettings.Create(limits);
         var resolved = await ListenAddress.ResolveAllAsync(addresses, log, time, cancellationToken);
-        var listeners = resolved.ConvertAll(client => options.AddListener(client.EndPoint, HttpProtocols.Http2));
-        AdminAddress? admin = null;
-        if (server.AdminAddress is { } text && ListenAddress.ForAdmin(text) is var address)
-        {
-            resolved.Add((address, await address.ResolveAsync(log, time, cancellationToken)));
-            admin = new(options.AddListener(resolved[^1].EndPoint, HttpProtocols.Http2));
-        }
-
-        options.AddListener(new Http1EndPoint(), HttpProtocols.Http1);
+        var adminAddresses = await ListenAddress.ResolveAllAsync(
+            server.AdminAddress is { } text ? [ListenAddress.ForAdmin(text)] : [], log, time, cancellationToken);
+        var monitoringAddresses = await ListenAddress.ResolveAllAsync(
+            server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, time, cancellationToken);
         var refusalLog = new RefusedConnectionLog(log, time);
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
+        var clients = new PortListener(limits, ConnectionLimit.Find(limits.PendingRequests, log), tls, refusalLog, loggers);
+        var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers);
+        var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
+        var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
         var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log);
-        var sockets = new ListenSockets();
-        var port = new SharedPort(
-            new SocketTransportFactory(Options.Create(sockets.CreateOptions()), loggers), tls, refusalLog,
-            ConnectionLimit.Find(limits.PendingRequests, log), s_firstLineTimeout, TimeProvider.System);
-        var kestrel = new KestrelServer(Options.Create(options), port, loggers);
         try
         {
-            await kestrel.StartAsync(new HttpApplication(api), cancellationToken);
+            await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);
+            await clients.StartAsync(new HttpApplication(api, api.HandleAsync), cancellationToken);
         }
-        catch (Exception cause)
+        catch
         {
-            kestrel.Dispose();
-            port.Dispose();
+            clients.Dispose();
+            monitoring.Dispose();
             api.Dispose();
-            if (cause is IOException or SocketException
-                && resolved.Find(entry => ReferenceEquals(entry.EndPoint, port.LastBindAddress)).Address is { } failed)
-                throw failed.CannotListen(cause);
             throw;
         }
 
-        api.Instruments.ObserveConnections(() => port.Connections);
+        api.Instruments.ObserveConnections(() => clients.Port.Connections);
         var endPoints = listeners.ConvertAll(listener => listener.IPEndPoint!);
         if (server.Tls is not { ClientCertificates: ClientCertificates.Required, AllowsPlain: false })
         {
@@ -162,9 +151,10 @@ public sealed partial class EtcdServer : IAsyncDisposable
                 "Run `aq auth enable`, set server.tls.client-certificates = required, or listen only on loopback");
         }
 
-        return new EtcdServer(port, api, new(node, kestrel, sockets, port, api))
+        return new EtcdServer(clients.Port, api, new(node, clients, monitoring, api))
         {
             Addresses = endPoints.ConvertAll(endPoint => endPoint.ToString()), AdminAddress = admin?.EndPoint.ToString(),
+            MonitoringAddresses = monitors.ConvertAll(listener => listener.IPEndPoint!.ToString()),
         };
     }
 }

@@ -2,12 +2,11 @@ using System.Diagnostics;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
-using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace ActorQuorum.Server;
 
 /// <summary>Stops an <see cref="EtcdServer"/> in an order that lets clients move to another member without a failed write.</summary>
-internal sealed class ServerShutdown(IQuorumNode node, KestrelServer kestrel, ListenSockets sockets, SharedPort port, EtcdApi api)
+internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, PortListener monitoring, EtcdApi api)
 {
     private static readonly TimeSpan s_backlogTimeout = TimeSpan.FromMilliseconds(200);
 
@@ -26,12 +25,12 @@ internal sealed class ServerShutdown(IQuorumNode node, KestrelServer kestrel, Li
         api.Calls.Begin();
 
         var startedAt = Stopwatch.GetTimestamp();
-        await wait.UntilAsync(() => !sockets.HasBacklog || Stopwatch.GetElapsedTime(startedAt) > s_backlogTimeout);
-        await port.StopAcceptingAsync();
+        await wait.UntilAsync(() => !clients.Sockets.HasBacklog || Stopwatch.GetElapsedTime(startedAt) > s_backlogTimeout);
+        await clients.Port.StopAcceptingAsync();
         api.Calls.CloseConnections();
 
         startedAt = Stopwatch.GetTimestamp();
-        await wait.UntilAsync(() => (port.Connections == 0 && Stopwatch.GetElapsedTime(startedAt) > DrainWait.Period)
+        await wait.UntilAsync(() => (clients.Port.Connections == 0 && Stopwatch.GetElapsedTime(startedAt) > DrainWait.Period)
             || Stopwatch.GetElapsedTime(startedAt) > s_lastRequestTime);
         var closing = CloseAsync();
         await api.Calls.WaitAsync(wait, closing);
@@ -48,12 +47,14 @@ internal sealed class ServerShutdown(IQuorumNode node, KestrelServer kestrel, Li
         await Task.WhenAny(closing, Task.Delay(api.Calls.IsDrained ? TimeSpan.Zero : CallDrain.SendTime));
         _abort.SetResult();
         await closing;
-        kestrel.Dispose();
-        port.Dispose();
+
+        // The monitoring addresses stay open until now, so that a liveness probe does not fail during the drain.
+        await monitoring.CloseAsync(new(canceled: true));
+        monitoring.Dispose();
+        clients.Dispose();
         api.Dispose();
     }
 
-    /// <summary>Closes each connection when its calls have ended. HTTP/2 clients get a GOAWAY frame first.</summary>
     private Task CloseAsync()
     {
         lock (_gate) return _closing ??= Task.Run(CloseCoreAsync);
@@ -62,16 +63,9 @@ internal sealed class ServerShutdown(IQuorumNode node, KestrelServer kestrel, Li
     private async Task CloseCoreAsync()
     {
         using var abort = new CancellationTokenSource();
-        var closed = kestrel.StopAsync(abort.Token);
+        var closed = clients.CloseAsync(abort.Token);
         api.Calls.EndLongCalls();
         if (await Task.WhenAny(closed, _abort.Task) != closed) await abort.CancelAsync();
-        try
-        {
-            await closed;
-        }
-        catch (OperationCanceledException)
-        {
-            // Kestrel has closed the remaining connections.
-        }
+        await closed;
     }
 }

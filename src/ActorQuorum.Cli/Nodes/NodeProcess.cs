@@ -43,6 +43,8 @@ internal sealed class NodeProcess : IAsyncDisposable
                 self.ClientAddress, options.Server.Tls is null ? "" : " with TLS", self.PeerAddress);
             if (options.Server.ListenAddresses.Count > 0)
                 logger.LogInformation("listening for clients on {Addresses}", string.Join(", ", server.Addresses));
+            if (server.MonitoringAddresses.Count > 0)
+                logger.LogInformation("serving health checks and metrics at {Addresses}", string.Join(", ", server.MonitoringAddresses));
             if (server.AdminAddress is { } admin) logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
             return new NodeProcess(node, server, logger);
         }

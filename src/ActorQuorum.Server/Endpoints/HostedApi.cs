@@ -139,6 +139,7 @@ internal sealed class HostedApi : IDisposable
         var setting = server.Tls is not null ? "server.tls"
             : server.AdminAddress is not null ? "server.admin-address"
             : server.ListenAddresses.Count > 0 && !hasOwnServer ? "server.listen"
+            : server.MonitoringAddresses.Count > 0 && !hasOwnServer ? "server.monitoring-listen"
             : null;
         if (setting is null) return;
         throw new InvalidOperationException(

@@ -17,7 +17,8 @@ internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
     private readonly string[] _ownNames =
     [
         "localhost", Environment.MachineName, Dns.GetHostName(),
-        .. server.ListenAddresses.Append(server.AdminAddress ?? "").Select(address => new HostString(address).Host),
+        .. server.ListenAddresses.Concat(server.MonitoringAddresses).Append(server.AdminAddress ?? "")
+            .Select(address => new HostString(address).Host),
     ];
 
     /// <summary>Returns the error for a refused request, or null.</summary>

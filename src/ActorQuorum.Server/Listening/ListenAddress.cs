@@ -14,7 +14,7 @@ namespace ActorQuorum.Server.Listening;
 internal sealed record ListenAddress(string Kind, string Text, string Key)
 {
     /// <summary>How long a host name may be unknown. Orchestrators often publish a name only after its container has started.</summary>
-    public static readonly TimeSpan ResolveTimeout = TimeSpan.FromMinutes(2);
+    public static readonly TimeSpan ResolveTimeout = TimeSpan.FromMinutes(1);
 
     private const string ListenKey = "server.listen";
     private const string ClientKind = "client address";
@@ -36,6 +36,8 @@ internal sealed record ListenAddress(string Kind, string Text, string Key)
             : [new(ClientKind, advertised, $"cluster.members.{member}.client")];
 
     public static ListenAddress ForAdmin(string text) => new("admin address", text, "server.admin-address");
+
+    public static ListenAddress ForMonitoring(string text) => new("monitoring address", text, "server.monitoring-listen");
 
     /// <summary>Resolves the addresses, and omits those that another one covers, because binding both would fail.</summary>
     /// <exception cref="IOException">A host name stays unknown.</exception>
