@@ -22,6 +22,7 @@ internal sealed class RemotePeer
     {
         var at = HostAndPort.ParseRemote(address.Address);
         (_self, Id, Name) = (self, id, address.Name.Length > 0 ? address.Name : id.ToString());
+        HasName = at.HasName;
         Address = new Address(system.Provider.DefaultAddress.Protocol, system.Name, at.UriHost, at.Port);
 
         // These references do not contain the uid of a process, so they stay valid when the member restarts.
@@ -68,6 +69,14 @@ internal sealed class RemotePeer
     /// <summary>The connection state that was last logged. Null if none was logged.</summary>
     public bool? LoggedAsConnected { get; set; }
 
+    /// <summary>What was logged with that state: the resolved address, or why the member cannot be reached.</summary>
+    public string? LoggedDetail { get; set; }
+
+    /// <summary>Whether the member is dialled by a host name.</summary>
+    public bool HasName { get; }
+
+    public PeerTraffic Traffic { get; } = new();
+
     public void Tell(PeerMessage message)
     {
         var receiver = PeerRouting.ActorFor(message) switch
@@ -78,7 +87,8 @@ internal sealed class RemotePeer
         };
         var headers = _headers;
         if (headers.ProtocolVersion != _self.ProtocolVersion) _headers = headers = new(_self.CreateHeader(Id));
-        receiver.Tell(new PeerEnvelope(PeerRouting.IncludesContact(message) ? headers.Full : headers.Short, message), ActorRefs.NoSender);
+        var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
+        receiver.Tell(new PeerEnvelope(header, message, Traffic), ActorRefs.NoSender);
     }
 
     /// <summary>A header, encoded with and without the sender's name and address.</summary>
