@@ -42,7 +42,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot vote."
-          description: The member has lost its data and has not caught up. Run aq status.
+          description: The member waits for the other founders, or has lost its data and has not caught up. Run aq status.
 
       - alert: ActorQuorumFrequentElections
         expr: max by (job, namespace) (increase(actorquorum_leader_changes_total[15m])) >= 5

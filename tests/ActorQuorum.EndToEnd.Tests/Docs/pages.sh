@@ -50,6 +50,8 @@ case $page in
     eventually has_no_learner
     run 'member remove'
     aq member add n4=127.0.0.1:7104 --learner ;;
+  docs/guides/deploy.md)
+    while ((next < ${#steps[@]})); do skip '' 'it would change this machine, and the tests in Deployment cover it'; done ;;
   docs/guides/elect-a-master.md)
     stub take-address.sh drop-address.sh
     start 'aq vote -m' first 'is running'

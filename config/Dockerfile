@@ -1,0 +1,28 @@
+# Build from the root of the repository (docs/guides/deploy.md):
+#
+#   docker build -f config/Dockerfile -t actorquorum .
+
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+ARG TARGETARCH
+WORKDIR /source
+COPY . .
+RUN dotnet publish src/ActorQuorum.Cli -c Release -a "$TARGETARCH" -p:Standalone=true -p:RunAnalyzers=false -o /out
+
+FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
+COPY --from=build /out/aq /usr/local/bin/aq
+
+# 1654 is the base image's user "app". A new Docker volume gets the owner and mode of the directory that it covers.
+RUN install -d -o 1654 -g 1654 -m 700 /var/lib/actorquorum /etc/actorquorum/certs
+USER 1654:1654
+
+# The default data directory is data/NAME, so it is inside this volume.
+WORKDIR /var/lib/actorquorum
+VOLUME /var/lib/actorquorum
+
+# Clients, and other members.
+EXPOSE 2391 7101
+
+# aq finds the node through the container's variables.
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["aq", "health"]
+ENTRYPOINT ["aq"]
+CMD ["run"]

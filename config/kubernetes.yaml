@@ -1,0 +1,159 @@
+# Three members in Kubernetes. docs/guides/deploy.md shows how to set the image, and how to create the secret actorquorum-peers.
+
+# The address for clients. It leads only to members that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: actorquorum
+spec:
+  selector: { app.kubernetes.io/name: actorquorum }
+  ports:
+    - { name: client, port: 2391, targetPort: client }
+---
+# Gives each pod a name. Members must find each other before they can be ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: actorquorum-members
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app.kubernetes.io/name: actorquorum }
+  ports:
+    - { name: client, port: 2391, targetPort: client }
+    - { name: peer, port: 7101, targetPort: peer }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: actorquorum
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app.kubernetes.io/name: actorquorum }
+---
+# Clients need no password until you add users. So only pods and namespaces with the label actorquorum-client=true get access.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: actorquorum
+spec:
+  podSelector:
+    matchLabels: { app.kubernetes.io/name: actorquorum }
+  policyTypes: [Ingress]
+  ingress:
+    - from:
+        - podSelector:
+            matchLabels: { app.kubernetes.io/name: actorquorum }
+      ports: [{ port: 7101 }, { port: 2391 }]
+    - from:
+        - podSelector:
+            matchLabels: { actorquorum-client: "true" }
+        - namespaceSelector:
+            matchLabels: { actorquorum-client: "true" }
+      ports: [{ port: 2391 }]
+    # Any pod can read the metrics. This port serves no keys.
+    - from:
+        - namespaceSelector: {}
+      ports: [{ port: 2381 }]
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: actorquorum
+spec:
+  # Changing this number does not change the members of the cluster.
+  replicas: 3
+  serviceName: actorquorum-members
+  # A single member never becomes ready, so the pods must not wait for each other. Updates still replace one pod at a time.
+  podManagementPolicy: Parallel
+  minReadySeconds: 5
+  selector:
+    matchLabels: { app.kubernetes.io/name: actorquorum }
+  template:
+    metadata:
+      labels: { app.kubernetes.io/name: actorquorum }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 30
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1654
+        runAsGroup: 1654
+        fsGroup: 1654
+        # The default would give the group access to all data files at each start.
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      # One member on each machine, if there are enough machines.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
+          labelSelector:
+            matchLabels: { app.kubernetes.io/name: actorquorum }
+      containers:
+        - name: actorquorum
+          # The name does not resolve, so that nobody else's image is pulled. Replace it with your registry.
+          image: registry.invalid/actorquorum
+          args: [run]
+          env:
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: ACTORQUORUM__NODE__NAME, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: ACTORQUORUM__NODE__DATA_DIR, value: /var/lib/actorquorum/data }
+            - { name: ACTORQUORUM__CLUSTER__ID, value: $(NAMESPACE) }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__0__NAME, value: actorquorum-0 }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__0__PEER, value: "actorquorum-0.actorquorum-members:7101" }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__0__CLIENT, value: "actorquorum-0.actorquorum-members.$(NAMESPACE).svc:2391" }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__1__NAME, value: actorquorum-1 }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__1__PEER, value: "actorquorum-1.actorquorum-members:7101" }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__1__CLIENT, value: "actorquorum-1.actorquorum-members.$(NAMESPACE).svc:2391" }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__NAME, value: actorquorum-2 }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__PEER, value: "actorquorum-2.actorquorum-members:7101" }
+            - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__CLIENT, value: "actorquorum-2.actorquorum-members.$(NAMESPACE).svc:2391" }
+            - { name: ACTORQUORUM__PEERS__LISTEN, value: "0.0.0.0:7101" }
+            - { name: ACTORQUORUM__SERVER__LISTEN, value: "0.0.0.0:2391" }
+            - { name: ACTORQUORUM__SERVER__MONITORING_LISTEN, value: "0.0.0.0:2381" }
+            # The names of the service, for the JSON gateway and the web page.
+            - { name: ACTORQUORUM__SERVER__ALLOWED_HOSTS__0, value: actorquorum }
+            - { name: ACTORQUORUM__SERVER__ALLOWED_HOSTS__1, value: actorquorum.$(NAMESPACE).svc }
+            - { name: ACTORQUORUM__SERVER__ALLOWED_HOSTS__2, value: actorquorum.$(NAMESPACE).svc.cluster.local }
+            - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__ENABLED, value: "true" }
+            - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__CERTIFICATE__PATH, value: /etc/actorquorum/certs/tls.crt }
+            - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__CERTIFICATE__KEY, value: /etc/actorquorum/certs/tls.key }
+            - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__AUTHORITY__PATH, value: /etc/actorquorum/certs/ca.crt }
+          ports:
+            - { name: client, containerPort: 2391 }
+            - { name: peer, containerPort: 7101 }
+            - { name: monitoring, containerPort: 2381 }
+          # A node opens its port after it has loaded its data. This allows ten minutes.
+          startupProbe: { httpGet: { path: /livez, port: monitoring }, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 300 }
+          # /livez needs no quorum, so a member is not restarted because others are down.
+          livenessProbe: { httpGet: { path: /livez, port: monitoring }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
+          readinessProbe: { httpGet: { path: /readyz, port: monitoring }, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 3 }
+          # Gives the service time to stop sending new connections to this pod.
+          lifecycle:
+            preStop: { exec: { command: [sleep, "3"] } }
+          # The default storage.quota follows the memory limit. A processor limit would delay heartbeats.
+          resources:
+            requests: { cpu: 250m, memory: 1Gi }
+            limits: { memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /var/lib/actorquorum }
+            - { name: certs, mountPath: /etc/actorquorum/certs, readOnly: true }
+      volumes:
+        - name: certs
+          # 288 is the mode 0440.
+          secret: { secretName: actorquorum-peers, defaultMode: 288 }
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 8Gi }

@@ -1,0 +1,164 @@
+using System.Globalization;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.EndToEnd.Tests.Kubernetes;
+using ActorQuorum.Tests.Common;
+
+namespace ActorQuorum.EndToEnd.Tests.Deployment;
+
+public sealed partial class KubernetesTests
+{
+    private const string Namespace = "quorum";
+
+    private static readonly List<JsonNode> s_objects = ConfigFiles.ReadYaml("kubernetes.yaml");
+    private static readonly JsonNode s_set = s_objects.Single(item => item.Text("kind") == "StatefulSet");
+    private static readonly JsonNode s_pod = s_set.At("spec/template/spec");
+    private static readonly JsonNode s_container = s_pod.At("containers/0");
+
+    [SkippableFact]
+    [Trait("Needs", "conda")]
+    public async Task An_API_server_accepts_the_objects_at_the_restricted_security_level()
+    {
+        Skip.IfNot(KubeApiServer.IsInstalled, KubeApiServer.SkipReason);
+        await using var store = new RealCluster(1);
+        await store.StartAsync();
+        await using var server = new KubeApiServer();
+        await server.StartAsync(store.Endpoints);
+        await server.KubectlAsync("create", "namespace", Namespace);
+
+        // The level is enforced only for pods. For the template of a StatefulSet, the server warns.
+        await server.KubectlAsync("label", "namespace", Namespace, "pod-security.kubernetes.io/warn=restricted");
+        var applied = await server.KubectlAsync(
+            "apply", "-n", Namespace, "--validate=strict", "--warnings-as-errors", "-f", ConfigFiles.GetPath("kubernetes.yaml"));
+
+        applied.Split('\n').Count(line => line.EndsWith(" created", StringComparison.Ordinal)).ShouldBe(s_objects.Count);
+    }
+
+    [Fact]
+    public void The_services_the_budget_and_the_policy_select_the_pods()
+    {
+        var selectors = s_objects.Select(item => item.At("spec")).Select(spec => spec["selector"] ?? spec.At("podSelector"));
+
+        selectors.Select(selector => (selector["matchLabels"] ?? selector).ToJsonString()).Distinct()
+            .ShouldBe([s_set.At("spec/template/metadata/labels").ToJsonString()]);
+    }
+
+    [SkippableFact]
+    public async Task The_pods_form_a_cluster_and_pass_their_probes()
+    {
+        await using var network = await ContainerNetwork.CreateAsync();
+        await CreateSecretAsync(network);
+
+        // Alone, a pod is alive but not ready. So it must neither hold back the other pods nor lack a name.
+        var first = await StartPodAsync(network, 0);
+        await first.WaitForAsync("the startup probe passes", () => Probe(network, first, "startupProbe"));
+        (await CliProcess.RunAsync(Probe(network, first, "readinessProbe"))).Errors.ShouldContain("503");
+        await Probe(network, first, "livenessProbe").ShouldSucceedAsync();
+        s_set.Text("spec/podManagementPolicy").ShouldBe("Parallel");
+        s_objects.Single(item => item.Text("metadata/name") == s_set.Text("spec/serviceName"))
+            .Text("spec/publishNotReadyAddresses").ShouldBe("true");
+
+        List<Container> pods = [first];
+        while (pods.Count < int.Parse(s_set.Text("spec/replicas"), CultureInfo.InvariantCulture))
+            pods.Add(await StartPodAsync(network, pods.Count));
+        foreach (var pod in pods) PublishName(network, pod);
+        foreach (var pod in pods) await pod.WaitForAsync("it is ready", () => Probe(network, pod, "readinessProbe"));
+        await first.Execute("aq", "put", "greeting", "hello").ShouldSucceedAsync();
+
+        // A replaced pod has the same volume and a new address.
+        await pods[2].StopAsync();
+        var replaced = await StartPodAsync(network, 2);
+        PublishName(network, replaced);
+        await replaced.WaitForAsync("it is ready again", () => Probe(network, replaced, "readinessProbe"));
+
+        var service = s_objects[0].Text("metadata/name");
+        foreach (var host in new[] { service, $"{service}.{Namespace}.svc", $"{service}.{Namespace}.svc.cluster.local" })
+        {
+            var read = await network.Curl(
+                "-H", $"Host: {host}", $"{replaced.Address}:{GetPort(s_objects[0].Text("spec/ports/0/targetPort"))}/v3/kv/range",
+                "-d", """{"key":"Z3JlZXRpbmc="}""").ShouldSucceedAsync();
+            read.Output.ShouldContain("aGVsbG8=");
+        }
+
+        var metrics = await network.Curl($"{replaced.Address}:{GetPort("monitoring")}/metrics").ShouldSucceedAsync();
+        metrics.Output.ShouldContain("actorquorum_leader_present");
+        replaced.Process!.HasPrinted("Other users can access").ShouldBeFalse(replaced.Process.ToString());
+    }
+
+    /// <summary>Follows the guide: runs its <c>aq certs</c> command, and puts the files that it names into the secret.</summary>
+    private static async Task CreateSecretAsync(ContainerNetwork network)
+    {
+        var commands = new Page("docs/guides/deploy.md").Blocks.SelectMany(block => block.Commands).ToList();
+        var create = commands.Single(command => command.Contains($"secret generic {s_pod.Text("volumes/0/secret/secretName")} "));
+        var copies = SecretFile().Matches(create).Select(file =>
+            $"install -m 440 -g {s_pod.Text("securityContext/fsGroup")} {file.Groups["path"]} ../secret/{file.Groups["key"]}");
+        string[] lines =
+        [
+            $"cd '{network.GetFolder("operator")}'", $"PATH='{AppContext.BaseDirectory}':$PATH",
+            commands.Single(command => command.StartsWith("aq certs members=", StringComparison.Ordinal)), .. copies,
+        ];
+        network.GetFolder("secret");
+        await CliProcess.StartProgram("bash", "-ec", string.Join('\n', lines)).ShouldSucceedAsync();
+    }
+
+    private static async Task<Container> StartPodAsync(ContainerNetwork network, int ordinal)
+    {
+        var name = $"{s_set.Text("metadata/name")}-{ordinal}";
+        var claim = network.GetFolder($"claim-{ordinal}");
+
+        // The kubelet prepares a volume for fsGroup in this way.
+        await CliProcess.StartProgram("install", "-d", "-m", "2775", "-g", s_pod.Text("securityContext/fsGroup"), claim)
+            .ShouldSucceedAsync();
+        var sources = new Dictionary<string, string>
+        {
+            [s_set.Text("spec/volumeClaimTemplates/0/metadata/name")] = claim, [s_pod.Text("volumes/0/name")] = network.GetFolder("secret"),
+        };
+        var pod = await network.AddAsync(Dockerfile.Describe(name, s_container.Texts("args")) with
+        {
+            User = $"{s_pod.Text("securityContext/runAsUser")}:{s_pod.Text("securityContext/runAsGroup")}",
+            Variables = ResolveVariables(name),
+            Mounts =
+            [
+                .. s_container.Items("volumeMounts").Select(
+                    mount => new Mount(mount["readOnly"] is null ? "rw" : "ro", sources[mount.Text("name")], mount.Text("mountPath"))),
+            ],
+        });
+        pod.Start();
+        return pod;
+    }
+
+    /// <summary>As in Kubernetes, <c>$(NAME)</c> refers to an earlier variable.</summary>
+    private static string[] ResolveVariables(string pod)
+    {
+        var fields = new Dictionary<string, string> { ["metadata.name"] = pod, ["metadata.namespace"] = Namespace };
+        Dictionary<string, string> values = [];
+        foreach (var variable in s_container.Items("env"))
+        {
+            values[variable.Text("name")] = variable["value"] is { } value
+                ? Reference().Replace(value.ToString(), match => values[match.Groups[1].Value])
+                : fields[variable.Text("valueFrom/fieldRef/fieldPath")];
+        }
+
+        return [.. values.Select(pair => $"{pair.Key}={pair.Value}")];
+    }
+
+    /// <summary>Adds the names that the headless service and a pod's DNS search path provide.</summary>
+    private static void PublishName(ContainerNetwork network, Container pod)
+    {
+        var name = $"{pod.Name}.{s_set.Text("spec/serviceName")}";
+        network.Publish(pod, $"{name}.{Namespace}.svc.cluster.local", $"{name}.{Namespace}.svc", name);
+    }
+
+    private static CliProcess Probe(ContainerNetwork network, Container pod, string kind) =>
+        network.Curl($"{pod.Address}:{GetPort(s_container.Text($"{kind}/httpGet/port"))}{s_container.Text($"{kind}/httpGet/path")}");
+
+    private static string GetPort(string name) =>
+        s_container.Items("ports").Single(port => port.Text("name") == name).Text("containerPort");
+
+    [GeneratedRegex(@"\$\((\w+)\)")]
+    private static partial Regex Reference();
+
+    [GeneratedRegex(@"--from-file[= ](?<key>[\w.]+)=(?<path>\S+)")]
+    private static partial Regex SecretFile();
+}
