@@ -18,6 +18,7 @@ internal static class CommandLine
     [
         ("run", RunCommand.Build),
         ("cluster", ClusterCommand.Build),
+        ("config", ConfigCommand.Build),
         ("vote", VoteCommand.Build),
         ("put", KeyCommands.BuildPut),
         ("get", KeyCommands.BuildGet),
@@ -29,7 +30,6 @@ internal static class CommandLine
         ("lock", LockCommand.Build),
         ("elect", ElectCommand.Build),
         ("status", StatusCommand.Build),
-        ("health", HealthCommand.Build),
         ("members", MembersCommand.Build),
         ("member", MemberCommand.Build),
         ("user", UserCommand.Build),
@@ -61,6 +61,11 @@ internal static class CommandLine
     public static async Task<int> RunAsync(string[] args)
     {
         OldCommand.ApplyIfRunning();
+        if (InvalidArguments.Find(args) is { } invalid)
+        {
+            ErrorLine.Write(invalid);
+            return ExitCode.Usage;
+        }
 
         // Values can begin with @. By default, the parser would treat them as names of response files.
         var parsed = Build(args.FirstOrDefault())

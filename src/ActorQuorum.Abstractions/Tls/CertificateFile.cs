@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
+using ActorQuorum.Text;
 
 namespace ActorQuorum.Tls;
 
@@ -28,10 +28,9 @@ internal static class CertificateFile
         var content = Read(path);
         var chain = new X509Certificate2Collection();
         X509Certificate2 leaf;
-        if (IsPem(content))
+        if (ToText(content) is var text && IsPem(text))
         {
-            var text = Encoding.UTF8.GetString(content);
-            var key = string.IsNullOrEmpty(keyPath) ? text : Encoding.UTF8.GetString(Read(keyPath));
+            var key = string.IsNullOrEmpty(keyPath) ? text : ToText(Read(keyPath));
             using var pem = string.IsNullOrEmpty(password)
                 ? X509Certificate2.CreateFromPem(text, key)
                 : X509Certificate2.CreateFromEncryptedPem(text, key, password);
@@ -59,9 +58,10 @@ internal static class CertificateFile
     public static X509Certificate2Collection ReadAuthorities(string path)
     {
         var content = Read(path);
-        if (!IsPem(content)) return [X509CertificateLoader.LoadCertificate(content)];
+        var text = ToText(content);
+        if (!IsPem(text)) return [X509CertificateLoader.LoadCertificate(content)];
         var authorities = new X509Certificate2Collection();
-        authorities.ImportFromPem(Encoding.UTF8.GetString(content));
+        authorities.ImportFromPem(text);
         return authorities.Count > 0 ? authorities : throw new CryptographicException("It has no certificate.");
     }
 
@@ -93,7 +93,9 @@ internal static class CertificateFile
             : untrusted;
     }
 
-    private static bool IsPem(ReadOnlySpan<byte> content) => content.IndexOf("-----BEGIN "u8) >= 0;
+    private static bool IsPem(string text) => text.Contains("-----BEGIN ", StringComparison.Ordinal);
+
+    private static string ToText(byte[] content) => SavedText.ReadAll(new MemoryStream(content), MaxFileBytes);
 
     private static byte[] Read(string path)
     {

@@ -16,9 +16,9 @@ internal static class EndpointList
 
     public static string[] Parse(ArgumentResult result) => Parse("--endpoints", result.Tokens[0].Value, result.AddError);
 
-    /// <summary>Returns the endpoints in the first variable that is set, or else the default.</summary>
+    /// <summary>Returns the endpoints in the first variable that is set, or null.</summary>
     /// <exception cref="CommandFailedException">The variable has an invalid address.</exception>
-    public static string[] FromEnvironment()
+    public static string[]? FromEnvironment()
     {
         foreach (var variable in Variables)
         {
@@ -26,7 +26,7 @@ internal static class EndpointList
                 return Parse(variable, text, error => throw new CommandFailedException(ExitCode.Usage, error));
         }
 
-        return Default;
+        return null;
     }
 
     private static string[] Parse(string source, string text, Action<string> reportError)

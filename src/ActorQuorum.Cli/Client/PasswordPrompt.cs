@@ -7,6 +7,8 @@ namespace ActorQuorum.Cli.Client;
 /// <summary>Prompts for passwords on the terminal without echoing them.</summary>
 internal static class PasswordPrompt
 {
+    private const int MaxInputBytes = 64 << 10;
+
     /// <summary>Asks for the password of the user who is logging in.</summary>
     /// <exception cref="CommandFailedException">There is no terminal.</exception>
     public static string Ask(string user) => Console.IsInputRedirected
@@ -19,13 +21,29 @@ internal static class PasswordPrompt
     /// <exception cref="CommandFailedException">The passwords differ, or standard input is empty.</exception>
     public static string AskForNewPassword(string user)
     {
-        if (Console.IsInputRedirected)
-            return Console.ReadLine() ?? throw new CommandFailedException(
-                ExitCode.Usage, $"no password: pass {user}:PASSWORD, or write the password to standard input.");
+        if (Console.IsInputRedirected) return ReadFirstLine(user);
         var password = Prompt($"New password for {user}: ");
         return Prompt("Repeat the password: ") == password
             ? password
             : throw new CommandFailedException(ExitCode.Usage, "the two passwords differ; nothing was changed.");
+    }
+
+    private static string ReadFirstLine(string user)
+    {
+        using var input = TextInput.Open("the password", path: null, MaxInputBytes);
+        var password = input.ReadLine() ?? throw new CommandFailedException(
+            ExitCode.Usage, $"no password: pass {user}:PASSWORD, or write the password to standard input.");
+
+        // Scripts often write the password twice, as for a prompt.
+        if (input.FindMore() is { } more && more != password)
+        {
+            if (string.IsNullOrWhiteSpace(password))
+                throw new CommandFailedException(ExitCode.Usage, "the first line of standard input is blank: put the password there.");
+            ErrorLine.Write("the password is only the first line of standard input.");
+        }
+
+        if (password != password.Trim()) ErrorLine.Write("the password starts or ends with a space, which is part of it.");
+        return password;
     }
 
     private static string Prompt(string text)

@@ -7,4 +7,7 @@ internal sealed class DocumentedCommand(string name, string description, params 
     public IReadOnlyList<string> Examples { get; } = examples;
 
     public IReadOnlyList<string> Details { get; init; } = [];
+
+    /// <summary>Whether the command's arguments are the flags of another program.</summary>
+    public bool HasOwnFlags { get; init; }
 }

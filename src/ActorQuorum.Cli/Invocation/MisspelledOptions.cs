@@ -12,6 +12,8 @@ internal static class MisspelledOptions
     /// <summary>Returns an error for the first misspelled option, or null.</summary>
     public static string? Find(ParseResult parsed)
     {
+        // Such a command parses its own flags.
+        if (parsed.CommandResult.Command is DocumentedCommand { HasOwnFlags: true }) return null;
         var arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).ToArray();
         var afterDashes = parsed.Tokens.Reverse().TakeWhile(token => token.Type != TokenType.DoubleDash).Count();
         var allowed = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? afterDashes : 0;

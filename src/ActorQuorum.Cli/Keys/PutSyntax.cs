@@ -10,6 +10,9 @@ internal sealed class PutSyntax
 {
     private const string StandardInput = "-";
 
+    // The largest value that limits.request-size can allow.
+    private const int MaxFileBytes = 64 << 20;
+
     private readonly Argument<string> _key = new("KEY") { Description = "The key." };
     private readonly Argument<string?> _value = new("VALUE")
     {
@@ -18,7 +21,7 @@ internal sealed class PutSyntax
 
     private readonly Option<string?> _file = new("--file")
     {
-        Description = "Read the value from this file; - is standard input.", HelpName = "FILE",
+        Description = "Store the exact bytes of this file; - is standard input.", HelpName = "FILE",
     };
     private readonly Option<bool> _previous = new("--prev-kv") { Description = "Print the previous key and value." };
     private readonly Option<bool> _ignoreValue = new("--ignore-value") { Description = "Keep the value, and change only the revision." };
@@ -67,7 +70,15 @@ internal sealed class PutSyntax
         try
         {
             using var stream = path == StandardInput ? Console.OpenStandardInput() : File.OpenRead(path);
-            return ByteString.FromStream(stream);
+            using var content = new MemoryStream();
+            var chunk = new byte[64 << 10];
+            for (int length; (length = stream.Read(chunk)) > 0;)
+            {
+                if (content.Length + length > MaxFileBytes) throw new IOException($"it is larger than {MaxFileBytes} bytes, the limit.");
+                content.Write(chunk, 0, length);
+            }
+
+            return UnsafeByteOperations.UnsafeWrap(content.GetBuffer().AsMemory(0, (int)content.Length));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -22,7 +22,6 @@ internal sealed class VotingProcess
     /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)
     {
-        var service = new ServiceManager();
         using var stop = new StopRequests(belongsToCluster, readsKeyPresses: !belongsToCluster);
         VotingNode? node = null;
         using var log = NodeLog.Create(logging, () => node?.Status.Name ?? options.Name ?? "--", debug);
@@ -53,17 +52,14 @@ internal sealed class VotingProcess
             throw new CommandFailedException(ExitCode.Failed, e.Message, e);
         }
 
-        return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);
+        return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop);
     }
 
-    private async Task<int> ServeAsync(StopRequests stop, ServiceManager service)
+    private async Task<int> ServeAsync(StopRequests stop)
     {
         var name = _node.Status.Name;
         _logger.LogInformation("{Node} is running. Press q to leave gracefully, or Ctrl-C to stop immediately", name);
-        service.ReportReady();
-        var first = await Task.WhenAny(stop.Requested, _node.Completion);
-        service.ReportStopping();
-        if (first != stop.Requested)
+        if (await Task.WhenAny(stop.Requested, _node.Completion) != stop.Requested)
         {
             await WaitForStopAsync(_node.StopAsync(), stop.Requested);
             return await PrintStopReasonAsync();

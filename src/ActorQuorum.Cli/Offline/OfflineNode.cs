@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
@@ -9,15 +10,7 @@ namespace ActorQuorum.Cli.Offline;
 /// <summary>The common parts of commands that change a node's data directory: options, confirmation and errors.</summary>
 internal sealed class OfflineNode
 {
-    private readonly Option<string> _config = new("--config", "-c")
-    {
-        Description = "The node's configuration, a HOCON file.", HelpName = "FILE", Required = true,
-    };
-
-    private readonly Option<string?> _name = new("--name", "-n")
-    {
-        Description = "The name of the node [default: node.name in the file].", HelpName = "NAME",
-    };
+    private readonly ConfigurationOptions _configuration = new();
     private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask for confirmation." };
 
     public static ulong NewClusterId() => QuorumNode.NewId();
@@ -32,12 +25,20 @@ internal sealed class OfflineNode
 
     public void AddTo(Command command, bool needsConfirmation = true)
     {
-        command.Add(_config);
-        command.Add(_name);
+        _configuration.AddTo(command);
         if (needsConfirmation) command.Add(_yes);
     }
 
-    public NodeOptions LoadOptions(ParseResult parsed) => NodeOptionsReader.Load(parsed.GetRequiredValue(_config), parsed.GetValue(_name));
+    public bool HasConfiguration(ParseResult parsed) => _configuration.HasSource(parsed);
+
+    public string? GetName(ParseResult parsed) => _configuration.GetSources(parsed).NodeName;
+
+    public NodeOptions LoadOptions(ParseResult parsed)
+    {
+        var options = _configuration.Load(parsed);
+        foreach (var warning in options.Warnings) ErrorLine.Write(warning);
+        return options;
+    }
 
     /// <summary>Runs an operation on the data directory, and reports I/O errors as command failures.</summary>
     public static int Run(Func<int> work)

@@ -12,7 +12,7 @@ internal sealed class OutputOption
     public OutputOption(OutputFormat defaultFormat)
     {
         _defaultFormat = defaultFormat;
-        _option = new("--output", "-o") { Description = $"The output format [default: {GetName(defaultFormat)}]." };
+        _option = new("--output", "-o", "--write-out", "-w") { Description = $"The output format [default: {GetName(defaultFormat)}]." };
         _option.AcceptOnlyFromAmong([.. Enum.GetValues<OutputFormat>().Select(GetName)]);
     }
 

@@ -11,12 +11,12 @@ namespace ActorQuorum.Cli.Transactions;
 /// <param name="input">The lines.</param>
 /// <param name="keys">The namespace.</param>
 /// <param name="prompts">Receives prompts and errors in interactive mode; null otherwise.</param>
-internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? prompts)
+internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prompts)
 {
-    // Bounds the memory used for parsing. The store's own limit on requests is much lower.
+    // These bound the memory used for parsing. The store's own limit on requests is normally much lower.
+    public const int MaxBytes = 64 << 20;
     private const int MaxLines = 10_000;
 
-    private int _line;
     private bool _hasEnded;
 
     /// <exception cref="CommandFailedException">A line is invalid. The message says which one, and why.</exception>
@@ -27,7 +27,11 @@ internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? pro
         ReadPart("compares:", line => txn.Compare.Add(Comparison.Parse(line, keys)));
         ReadPart("success requests (get, put, del):", line => txn.Success.Add(requests.Parse(line)));
         ReadPart("failure requests (get, put, del):", line => txn.Failure.Add(requests.Parse(line)));
-        return txn;
+        if (prompts is not null || _hasEnded || input.FindMore() is not { } extra) return txn;
+        throw new CommandFailedException(
+            ExitCode.Usage,
+            $"line {input.LineNumber} of the transaction, '{extra}', is after its third part. Each blank line ends a part: "
+            + "remove the extra ones.");
     }
 
     private void ReadPart(string title, Action<string> parseLine)
@@ -46,7 +50,7 @@ internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? pro
             catch (FormatException e)
             {
                 throw new CommandFailedException(
-                    ExitCode.Usage, $"line {_line} of the transaction, '{line}': {e.Message.TrimEnd('.')}.", e);
+                    ExitCode.Usage, $"line {input.LineNumber} of the transaction, '{line}': {e.Message.TrimEnd('.')}.", e);
             }
         }
 
@@ -56,7 +60,8 @@ internal sealed class TxnScript(TextReader input, Keyspace keys, TextWriter? pro
     /// <summary>Returns the next line of the current part, or null at its end.</summary>
     private string? NextLine()
     {
-        if (++_line > MaxLines) throw new CommandFailedException(ExitCode.Usage, $"the transaction has over {MaxLines} lines: split it.");
+        if (input.LineNumber == MaxLines)
+            throw new CommandFailedException(ExitCode.Usage, $"the transaction has over {MaxLines} lines: split it.");
         var line = input.ReadLine();
         _hasEnded = line is null;
         return string.IsNullOrWhiteSpace(line) ? null : line.Trim();

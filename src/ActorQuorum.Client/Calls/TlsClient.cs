@@ -29,7 +29,7 @@ internal sealed class TlsClient
 
     /// <returns>Null if no files are specified. In that case, TLS is used only for https:// endpoints.</returns>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
-    public static TlsClient? Read(string? authority, string? certificate, string? key, TlsSettingNames names)
+    public static TlsClient? Read(string? authority, string? certificate, string? key, TlsSettingNames names, string? password = null)
     {
         if (certificate is null && key is not null)
             throw new ArgumentException($"{names.Key} requires a certificate: specify {names.Certificate}.");
@@ -40,7 +40,7 @@ internal sealed class TlsClient
                 : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
             certificate is null
                 ? null
-                : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password: null)),
+                : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password)),
             names);
     }
 

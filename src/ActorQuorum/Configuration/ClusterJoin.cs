@@ -1,3 +1,5 @@
+using ActorQuorum.Platform;
+
 namespace ActorQuorum.Configuration;
 
 /// <summary>The information that a node needs to join an existing cluster to which it has already been added.</summary>
@@ -30,11 +32,11 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
         }
 
         var found = members.FirstOrDefault(member => member.Name == self.Name)
-            ?? members.FirstOrDefault(member => member.Name.Length == 0 && member.PeerAddress == self.PeerAddress)
+            ?? members.FirstOrDefault(member => member.Name.Length == 0 && HostAndPort.Matches(self.PeerAddress, member.PeerAddress))
             ?? throw new InvalidOperationException(
                 $"{self.Name} ({self.PeerAddress}) is not a member of this cluster yet (members {FormatNames(members)}). "
                 + $"Add it first: aq member add {self.Name}={self.PeerAddress},{self.ClientAddress}");
-        if (found.PeerAddress != self.PeerAddress)
+        if (!HostAndPort.Matches(self.PeerAddress, found.PeerAddress))
         {
             throw new InvalidOperationException(
                 $"{self.Name} was added with the peer address {found.PeerAddress}, but its configuration has {self.PeerAddress}. "

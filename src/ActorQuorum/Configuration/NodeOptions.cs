@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using Akka.Configuration;
 
 namespace ActorQuorum.Configuration;
@@ -27,6 +28,12 @@ public sealed record NodeOptions
     public ClusterJoin? Join { get; init; }
 
     /// <summary>
+    /// The client addresses of running members (<c>cluster.join</c>). At its first start, the node asks them for the value of
+    /// <see cref="Join"/>. Add the node to the cluster first.
+    /// </summary>
+    public IReadOnlyList<string> JoinAddresses { get; init; } = [];
+
+    /// <summary>
     /// Whether the node accepts peer connections without TLS on non-loopback addresses (<c>peers.insecure</c>). Anyone who can reach
     /// the port can then act as a member.
     /// </summary>
@@ -37,6 +44,9 @@ public sealed record NodeOptions
     /// address, which is always the one that the others dial.
     /// </summary>
     public string? PeerListenAddress { get; init; }
+
+    /// <summary>The addresses (host:port) to dial instead of the stored ones, by the name of the member (<c>peers.dial</c>).</summary>
+    public IReadOnlyDictionary<string, string> PeerDialAddresses { get; init; } = ReadOnlyDictionary<string, string>.Empty;
 
     /// <summary>The election settings (<c>election</c>).</summary>
     public ElectionOptions Election { get; init; } = new();
@@ -76,7 +86,7 @@ public sealed record NodeOptions
     /// <summary>Logging for the <c>aq</c> command (<c>logging</c>). Other programs pass their own logger factory.</summary>
     internal LoggingOptions Logging { get; init; } = new();
 
-    /// <summary>Problems in the configuration file that the node logs when it starts.</summary>
+    /// <summary>Problems in the configuration that the node logs when it starts.</summary>
     internal IReadOnlyList<string> Warnings { get; init; } = [];
 
     /// <summary>

@@ -5,37 +5,31 @@ namespace ActorQuorum.GenericHost;
 
 /// <summary>
 /// Runs a node in a generic host. The node is already running when this service is created. When the host stops, the node hands over its
-/// leadership, finishes its requests and stops.
+/// leadership and stops.
 /// </summary>
 internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services) : IHostedService
 {
-    private const int FailureExitCode = 1;
+    private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        _ = WatchForFailureAsync();
+        if (builder.StopsHostOnFailure) _ = StopHostOnFailureAsync();
         return Task.CompletedTask;
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await node.DrainAsync(cancellationToken).ConfigureAwait(false);
+        await ((Task)node.HandOverAsync(s_handOverTimeout))
+            .WaitAsync(cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         // A hung disk prevents the node from stopping, but must not block the host's shutdown.
         await node.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        SetExitCode();
     }
 
-    private async Task WatchForFailureAsync()
+    private async Task StopHostOnFailureAsync()
     {
         await node.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        SetExitCode();
-        if (node.Completion.IsFaulted && builder.StopsHostOnFailure) services.GetService<IHostApplicationLifetime>()?.StopApplication();
-    }
-
-    /// <summary>Supervisors restart a program only if its exit code reports a failure.</summary>
-    private void SetExitCode()
-    {
-        if (node.Completion.IsFaulted && Environment.ExitCode == 0) Environment.ExitCode = FailureExitCode;
+        if (node.Completion.IsFaulted) services.GetService<IHostApplicationLifetime>()?.StopApplication();
     }
 }

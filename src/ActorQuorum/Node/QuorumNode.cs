@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Duties.Members;
+using ActorQuorum.Joining;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.NodeState;
@@ -57,6 +58,8 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
         ThrowIfConstantElection(options);
+        if (options.JoinAddresses.Count > 0)
+            options = await JoinRequest.PrepareAsync(options, tls: null, cancellationToken).ConfigureAwait(false);
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeServices(options, loggers, builder, roles);

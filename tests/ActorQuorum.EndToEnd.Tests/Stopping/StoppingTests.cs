@@ -6,26 +6,23 @@ namespace ActorQuorum.EndToEnd.Tests.Stopping;
 [Trait("Row", "QC-7")]
 public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
+    // A node should stop within two seconds. The extra time allows for busy machines.
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(6);
     private const int Attempts = 3;
 
     private readonly RealCluster _cluster = three.Cluster;
 
-    [SkippableTheory]
-    [InlineData(null)]
-    [InlineData(Signals.Interrupt)]
-    [InlineData(Signals.Terminate)]
-    public async Task Typing_q_or_a_signal_hands_over_leadership_and_exits(int? signal)
+    [Fact]
+    public async Task Typing_q_hands_over_leadership_and_exits()
     {
-        Skip.If(signal is not null && OperatingSystem.IsWindows(), "Windows has no such signals.");
         for (var attempt = 1; ; attempt++)
         {
             var leader = await _cluster.LeaderAsync();
             var process = leader.Process!;
 
-            if (signal is null) process.Type("q");
-            else Signals.Send(process.Id, signal.Value);
+            process.Type("q");
 
-            (await process.WaitForExitAsync()).ShouldBe(0);
+            (await process.WaitForExitAsync(StopTimeout)).ShouldBe(0);
             var next = await _cluster.LeaderAsync();
             leader.Start();
             await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
@@ -35,6 +32,22 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             await next.Process!.WaitForOutputAsync($"{leader.Name} is handing over");
             return;
         }
+    }
+
+    [SkippableTheory]
+    [InlineData(Signals.Interrupt)]
+    [InlineData(Signals.Terminate)]
+    public async Task A_signal_stops_the_process_immediately(int signal)
+    {
+        Skip.If(OperatingSystem.IsWindows(), "Windows has no such signals.");
+        var leader = await _cluster.LeaderAsync();
+
+        Signals.Send(leader.Process!.Id, signal);
+
+        (await leader.Process.WaitForExitAsync(StopTimeout)).ShouldBe(0);
+        await _cluster.LeaderAsync();
+        leader.Start();
+        await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
     }
 
     [Fact]

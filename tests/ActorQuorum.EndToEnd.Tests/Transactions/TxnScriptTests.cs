@@ -2,6 +2,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Transactions;
 using ActorQuorum.Etcd;
+using ActorQuorum.Text;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Transactions;
@@ -111,7 +112,7 @@ public sealed class TxnScriptTests
     public void An_interactive_user_can_retype_an_invalid_line()
     {
         using var output = new StringWriter { NewLine = "\n" };
-        using var input = new StringReader("vlue(\"a\") = \"b\"\nvalue(\"a\") = \"b\"\n\nput a c\n\n\n");
+        using var input = Input("vlue(\"a\") = \"b\"\nvalue(\"a\") = \"b\"\n\nput a c\n\n\n");
 
         var txn = new TxnScript(input, Keyspace.Default, output).Read();
 
@@ -124,9 +125,12 @@ public sealed class TxnScriptTests
 
     private static TxnRequest Read(string script, Keyspace? keys = null)
     {
-        using var reader = new StringReader(script);
+        using var reader = Input(script);
         return new TxnScript(reader, keys ?? Keyspace.Default, prompts: null).Read();
     }
+
+    private static TextInput Input(string text) =>
+        new("the text", new SavedText(new MemoryStream(Utf8(text).ToByteArray()), 1 << 20), true);
 
     private static ByteString Utf8(string text) => ByteString.CopyFromUtf8(text);
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration.Loading;
+using ActorQuorum.Configuration.Sources;
 using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
 using Akka.Configuration;
@@ -90,6 +91,6 @@ public sealed class AkkaSectionTests : IDisposable
     {
         var path = Path.Combine(_directory.FullName, "n1.conf");
         File.WriteAllText(path, Node + text);
-        return AkkaSection.Read(path, null);
+        return AkkaSection.Read(new MergedSettings(new() { Files = [path] }).Resolve(null).Akka, []);
     }
 }

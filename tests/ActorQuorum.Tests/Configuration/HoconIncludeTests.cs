@@ -107,7 +107,7 @@ public sealed class HoconIncludeTests : IDisposable
     {
         ShouldBe(ReadMain("a = 1" + new string(' ', (1 << 20) - 5)), """{"a":1}""");
         ReadMainError("a = 1" + new string(' ', 1 << 20))
-            .Message.ShouldStartWith($"{_files.GetPath("main.conf")}:1: the file is larger than 1048576 bytes");
+            .Message.ShouldStartWith($"{_files.GetPath("main.conf")}:1: the file cannot be read: it is larger than 1048576 bytes");
     }
 
     [Fact]
@@ -115,7 +115,7 @@ public sealed class HoconIncludeTests : IDisposable
     {
         var path = _files.Write("x.conf", [.. "a = 1\nb = \""u8, 0xC3, 0x28, .. "\"\n"u8]);
         Should.Throw<ConfigurationException>(() => HoconReader.ReadFile(path))
-            .Message.ShouldStartWith($"{path}:2: byte 11 of the file is not valid UTF-8");
+            .Message.ShouldStartWith($"{path}:2: this line has a byte that is not valid UTF-8");
     }
 
     private JsonNode? ReadMain(string text) => ToJson(HoconReader.ReadFile(_files.Write("main.conf", text)));

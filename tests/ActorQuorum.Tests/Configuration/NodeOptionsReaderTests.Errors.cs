@@ -20,7 +20,7 @@ public sealed partial class NodeOptionsReaderTests
     [InlineData("cluster.members.n1.peers = x", "unknown key 'cluster.members.n1.peers'; did you mean 'cluster.members.n1.peer'?")]
     [InlineData(
         "cluster.members.n1.weight = x",
-        "unknown key 'cluster.members.n1.weight'; the keys of cluster.members.n1 are peer, client.")]
+        "unknown key 'cluster.members.n1.weight'; the keys of cluster.members.n1 are peer, client, name.")]
     public void An_unknown_key_is_an_error_with_a_suggestion(string text, string problem) => Fails(text).ShouldBe((2, problem));
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed partial class NodeOptionsReaderTests
     [InlineData(
         "logging.level = loud",
         "logging.level must be one of trace, debug, info, information, warning, warn, error, critical, none, but is \"loud\".")]
-    [InlineData("logging.file = \"\"", "logging.file must be a non-empty string, but is \"\".")]
+    [InlineData("logging.file = \"\"", "logging.file.path must be a non-empty string, but is \"\".")]
     [InlineData(
         "logging.file = null, logging.file { format = json }",
         "this object replaces an earlier string for logging.file: write logging.file.path instead of the string.")]
@@ -94,12 +94,12 @@ public sealed partial class NodeOptionsReaderTests
     [InlineData(
         "server.allowed-hosts = [a, {}]",
         "server.allowed-hosts must be an array of strings such as [\"a\", \"b\"], but contains an object.")]
-    [InlineData("peers.insecure = maybe", "peers.insecure must be one of true, false, on, off, yes, no, but is \"maybe\".")]
+    [InlineData("peers.insecure = maybe", "peers.insecure must be one of true, false, on, off, yes, no, 1, 0, but is \"maybe\".")]
     [InlineData(
         "server.admin-address = \"2390\"",
-        "server.admin-address must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:2390\", but is \"2390\".")]
+        "server.admin-address must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:7101\", but is \"2390\".")]
     [InlineData(
-        "server.allowed-hosts = null",
+        "server.allowed-hosts = [null]",
         "server.allowed-hosts must be an array of strings such as [\"a\", \"b\"], but contains null.")]
     [InlineData("node.data-dir = {}", "node.data-dir must be a non-empty string, but is an object.")]
     [InlineData("cluster.id = \"a b\"", "cluster.id must have 1 to 64 letters (a-z, A-Z), digits, '.', '_' and '-', but is \"a b\".")]
@@ -154,7 +154,7 @@ public sealed partial class NodeOptionsReaderTests
     [InlineData("\"::1:1\"")]
     [InlineData("\"[::1:1\"")]
     [InlineData("\"[127.0.0.1]:1\"")]
-    [InlineData("\"http://h:1\"")]
+    [InlineData("\"tcp://h:1\"")]
     [InlineData("[\"h:1\"]")]
     public void An_address_is_a_host_and_a_port(string address) => Fails($"cluster.members.n2.peer = {address}").Problem.ShouldStartWith(
         "cluster.members.n2.peer must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:7101\", but is ");

@@ -145,7 +145,7 @@ public sealed partial class NodeOptionsReaderTests : IDisposable
 
     [Fact]
     public void An_object_that_would_replace_the_storage_shorthand_is_an_error() =>
-        Fails("storage = memory\nstorage.reserve = 0").ShouldBe(
+        Fails("storage = ${actorquorum.runtime}\nstorage.reserve = 0").ShouldBe(
             (3, "this object replaces an earlier string for storage: write storage.kind instead of the string."));
 
     [Fact]

@@ -55,22 +55,11 @@ internal static class TxnCommand
 
     private static TxnRequest Read(string? path, bool isInteractive, Keyspace keys)
     {
-        if (path is null)
-        {
-            // Prompts go to standard error, so that standard output has only the answer.
-            var isTyped = isInteractive || !Console.IsInputRedirected;
-            return new TxnScript(Console.In, keys, isTyped ? Console.Error : null).Read();
-        }
+        using var input = TextInput.Open("the transaction", path, TxnScript.MaxBytes);
 
-        try
-        {
-            using var reader = File.OpenText(path);
-            return new TxnScript(reader, keys, prompts: null).Read();
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            throw new CommandFailedException(ExitCode.Usage, $"cannot read the transaction from {path}: {e.Message}", e);
-        }
+        // Prompts go to standard error, so that standard output has only the answer.
+        var isTyped = path is null && (isInteractive || !Console.IsInputRedirected);
+        return new TxnScript(input, keys, isTyped ? Console.Error : null).Read();
     }
 
     private static bool HasWrites(TxnRequest txn) =>

@@ -1,11 +1,13 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Clusters;
+using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Configuration.Sources;
 using ActorQuorum.Voting;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
@@ -15,17 +17,10 @@ internal static class RunCommand
 {
     public static Command Build()
     {
-        var config = new Option<string>("--config", "-c")
-        {
-            Description = "The node's configuration, a HOCON file.", HelpName = "FILE", Required = true,
-        };
-        var name = new Option<string?>("--name", "-n")
-        {
-            Description = "The name of this node [default: node.name in the file].", HelpName = "NAME",
-        };
+        var configuration = new ConfigurationOptions();
         var runtime = new Option<string?>("--runtime", "-r")
         {
-            Description = "How the node's actors are scheduled [default: runtime in the file].",
+            Description = "How the node's actors are scheduled [default: runtime in the configuration].",
         };
         OldOptions.AcceptRuntimes(runtime);
         var join = new Option<string?>("--join")
@@ -44,33 +39,49 @@ internal static class RunCommand
         var follow = new Option<bool>(ChildNode.FollowInput) { Hidden = true };
         var command = new DocumentedCommand(
             "run",
-            "Runs one node. q + Enter hands over leadership and stops it. Ctrl-C or SIGTERM stops it immediately.",
+            "Runs one node. Ctrl-C, SIGTERM or q + Enter lets its requests finish, hands over leadership and stops it. "
+            + "A second signal stops it at once.",
             "aq run -c config/n1.conf",
             "aq run -c config/cluster.conf -n n2 -d",
-            "aq run -c n4.conf --join 127.0.0.1:2391")
+            "aq run -c n4.conf --join 127.0.0.1:2391",
+            "aq run -c appsettings.json --set election.timeout=1s");
+        configuration.AddTo(command);
+        foreach (var option in (Option[])[runtime, join, debug, follow]) command.Add(option);
+        command.SetAction((parsed, _) =>
         {
-            config, name, runtime, join, debug, follow,
-        };
-        command.SetAction((parsed, _) => RunAsync(
-            parsed.GetRequiredValue(config), parsed.GetValue(name), parsed.GetValue(runtime),
-            parsed.GetValue(join), parsed.GetValue(debug), parsed.GetValue(follow)));
+            var isChild = parsed.GetValue(follow);
+            if (isChild) ParentDeath.KillOnParentExit();
+            var options = isChild ? LoadChild(configuration.GetSources(parsed)) : configuration.Load(parsed);
+            return RunAsync(options, parsed.GetValue(runtime), parsed.GetValue(join), parsed.GetValue(debug), isChild);
+        });
         return command;
     }
 
-    private static async Task<int> RunAsync(string config, string? name, string? runtime, string? join, bool debug, bool follow)
+    /// <summary>The nodes of <c>aq cluster</c> share its variables, so those that name one node or its ports cannot apply.</summary>
+    private static NodeOptions LoadChild(SettingSources sources)
     {
-        if (follow)
-            ParentDeath.KillOnParentExit();
-        var options = NodeOptionsReader.Load(config, name);
+        var settings = sources.Layers.SelectMany(layer => layer).ToLookup(setting => setting.Path.Select(KeyNames.Fold).ToArray()
+            is [_, "node" or "cluster", ..] or [_, _, "listen" or "monitoringlisten" or "adminaddress", ..]);
+        var options = NodeOptionsReader.Load(sources with { Layers = [[.. settings[false]]] });
+        var ignored = settings[true].Select(setting => $"{setting.Origin} has no effect, because aq cluster sets this key.");
+        return options with { Warnings = [.. options.Warnings, .. ignored] };
+    }
+
+    private static async Task<int> RunAsync(NodeOptions options, string? runtime, string? join, bool debug, bool follow)
+    {
         if (runtime is not null && OldRuntimes.Find(runtime) is { } chosen)
             options = options with { Runtime = chosen };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
             throw new CommandFailedException(
                 ExitCode.Usage, "--join needs election.protocol = raft. In the constant election, nodes discover each other.");
         if (options.Election.Protocol == ElectionProtocol.Constant)
+        {
+            foreach (var warning in options.Warnings) ErrorLine.Write(warning);
             return await VotingProcess.RunAsync(VotingNodeOptions.From(options), options.Logging, debug, follow);
+        }
+
         if (join is not null)
-            options = await ClusterJoinCheck.PrepareAsync(options, join);
-        return await NodeRun.RunAsync(options, debug, follow);
+            options = options with { JoinAddresses = [join] };
+        return await NodeRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options), debug, follow);
     }
 }

@@ -5,6 +5,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Sources;
 using ActorQuorum.Roles;
 using ActorQuorum.Voting;
 using Akka.Configuration;
@@ -135,7 +136,12 @@ internal static class VoteCommand
             ByPort, Minority, DiscoveryWindow, Lost, Advertise, DataDirectory, Authority, Certificate, Key,
             MasterScriptAlias, SlaveScriptAlias, ByPortAlias,
         };
-        command.SetAction((parsed, _) => VotingProcess.RunAsync(CreateOptions(parsed), new LoggingOptions(), parsed.GetValue(Debug)));
+        command.SetAction((parsed, _) =>
+        {
+            foreach (var setting in EnvironmentSettings.Read(EnvironmentSettings.GetVariables()))
+                ErrorLine.Write($"vote ignores {setting.Origin}. To use settings, start `aq run --set election.protocol=constant`.");
+            return VotingProcess.RunAsync(CreateOptions(parsed), new LoggingOptions(), parsed.GetValue(Debug));
+        });
         return command;
     }
 

@@ -8,19 +8,11 @@ namespace ActorQuorum.Cli.Commands.Options;
 /// <summary>The common options of commands that talk to a running cluster.</summary>
 internal sealed class ClientOptions(OutputFormat defaultFormat)
 {
-    private readonly Option<string[]> _endpoints = new("--endpoints")
-    {
-        Description = $"The nodes' client addresses, in the order to try "
-            + $"[default: ${string.Join(" or $", EndpointList.Variables)}, else {string.Join(',', EndpointList.Default)}].",
-        HelpName = "HOST:PORT,...",
-        CustomParser = EndpointList.Parse,
-    };
+    private readonly EndpointOptions _endpoints = new("The nodes' client addresses, in the order to try");
 
     private readonly DurationOption _timeout = new("--timeout", "How long to keep trying the endpoints", TimeSpan.FromSeconds(10));
 
     private readonly Option<string?> _user = UserOption();
-
-    private readonly TlsOptions _tls = new();
 
     private readonly OutputOption _output = new(defaultFormat);
 
@@ -30,10 +22,9 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
     public void AddTo(Command command)
     {
         command.Add(_output.Option);
-        command.Add(_endpoints);
+        _endpoints.AddTo(command);
         command.Add(_timeout);
         command.Add(_user);
-        _tls.AddTo(command);
     }
 
     public static Option<string?> UserOption()
@@ -58,10 +49,9 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 
     /// <summary>Creates a client whose total timeout overrides <c>--timeout</c>.</summary>
     public EtcdClient Connect(ParseResult parsed, TimeSpan timeout) =>
-        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _tls.Load(parsed));
+        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _endpoints.LoadTls(parsed));
 
-    public string[] Endpoints(ParseResult parsed) =>
-        parsed.GetValue(_endpoints) is { Length: > 0 } endpoints ? endpoints : EndpointList.FromEnvironment();
+    public string[] Endpoints(ParseResult parsed) => _endpoints.GetEndpoints(parsed);
 
     public TimeSpan Timeout(ParseResult parsed) => _timeout.GetValue(parsed);
 

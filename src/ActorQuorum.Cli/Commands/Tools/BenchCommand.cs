@@ -40,16 +40,8 @@ internal static class BenchCommand
         Description = "Read from each node's own state, without asking the leader.",
     };
     private static readonly OutputOption Output = new(OutputFormat.Table);
-    private static readonly Option<string[]> Endpoints = new("--endpoints")
-    {
-        Description = "The nodes' client addresses. All of them are used "
-            + $"[default: ${string.Join(" or $", EndpointList.Variables)}, else {string.Join(',', EndpointList.Default)}].",
-        HelpName = "HOST:PORT,...",
-        CustomParser = EndpointList.Parse,
-    };
-
+    private static readonly EndpointOptions Endpoints = new("The nodes' client addresses. All of them are used");
     private static readonly Option<string?> User = ClientOptions.UserOption();
-    private static readonly TlsOptions Tls = new();
 
     public static Command Build()
     {
@@ -63,9 +55,9 @@ internal static class BenchCommand
             "aq bench put --endpoints 127.0.0.1:2379     # any etcd-compatible server",
             $"aq del \"\" --prefix --namespace {BenchNamespace}       # deletes the keys of the benchmark")
         {
-            Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output.Option, Endpoints, User,
+            Kind, Clients, Connections, Duration, Warmup, ValueBytes, Keys, Reads, Serializable, Output.Option, User,
         };
-        Tls.AddTo(command);
+        Endpoints.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             var plan = CreatePlan(parsed);
@@ -108,12 +100,9 @@ internal static class BenchCommand
     private static async Task<string?> GetTokenAsync(ParseResult parsed, TlsClient? tls)
     {
         if (ClientOptions.GetLogin(parsed.GetValue(User)) is not { } login) return null;
-        using var etcd = new EtcdClient(GetEndpoints(parsed), LoginTimeout, login, tls);
+        using var etcd = new EtcdClient(Endpoints.GetEndpoints(parsed), LoginTimeout, login, tls);
         return await etcd.LogInAsync();
     }
-
-    private static string[] GetEndpoints(ParseResult parsed) =>
-        parsed.GetValue(Endpoints) is { Length: > 0 } endpoints ? endpoints : EndpointList.FromEnvironment();
 
     private static LoadPlan CreatePlan(ParseResult parsed)
     {
@@ -123,8 +112,8 @@ internal static class BenchCommand
         return new()
         {
             Kind = kind,
-            Endpoints = GetEndpoints(parsed),
-            Tls = Tls.Load(parsed),
+            Endpoints = Endpoints.GetEndpoints(parsed),
+            Tls = Endpoints.LoadTls(parsed),
             Token = null,
             Keyspace = Keyspace.Named(BenchNamespace),
             Clients = clients,

@@ -1,9 +1,11 @@
 using System.CommandLine;
 using System.Net;
 using ActorQuorum.Cli.Certificates;
+using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Configuration.Sources;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Tls;
@@ -24,10 +26,7 @@ internal static class CertsCommand
             Arity = ArgumentArity.ZeroOrMore,
             CustomParser = result => [.. result.Tokens.Select(token => Parse(token.Value, result.AddError)).OfType<Node>()],
         };
-        var config = new Option<string?>("--config", "-c")
-        {
-            Description = "A configuration with the members of the cluster.", HelpName = "FILE",
-        };
+        var configuration = new ConfigurationOptions();
         var users = new Option<string[]>("--user")
         {
             Description = $"A user to create a certificate for. Can be repeated [default: {DefaultUser}].", HelpName = "NAME",
@@ -48,12 +47,17 @@ internal static class CertsCommand
             "aq certs n1=10.0.0.1,n1.example.org n2=10.0.0.2 n3=10.0.0.3",
             "aq certs --user alice              # an additional user")
         {
-            nodes, config, users, directory, days,
+            nodes, users, directory, days,
         };
+        configuration.AddTo(command);
         command.SetAction(parsed =>
         {
             var lifetime = TimeSpan.FromDays(NumberRange.Check("--days", parsed.GetValue(days), 1, 3650));
-            var members = (parsed.GetValue(nodes) ?? []).Concat(parsed.GetValue(config) is { } file ? LoadNodes(file) : []).ToArray();
+            var listed = parsed.GetValue(nodes) ?? [];
+            var sources = configuration.GetSources(parsed);
+            var isConfigured = configuration.IsGiven(parsed)
+                || (listed.Length == 0 && sources.Layers[0].Any(setting => setting.Path.Any(key => KeyNames.AreSame(key, "members"))));
+            Node[] members = [.. listed, .. isConfigured ? LoadNodes(sources) : []];
             var names = parsed.GetValue(users) is { Length: > 0 } userNames ? userNames : [DefaultUser];
             if (names.FirstOrDefault(name => MembersReader.ValidateName(name) is not null) is { } invalidName)
                 throw new CommandFailedException(ExitCode.Usage, $"--user: the name {MembersReader.ValidateName(invalidName)}");
@@ -114,11 +118,11 @@ internal static class CertsCommand
     }
 
     /// <summary>Includes the hosts that a node on this machine would advertise in place of wildcards.</summary>
-    private static IEnumerable<Node> LoadNodes(string config)
+    private static IEnumerable<Node> LoadNodes(SettingSources sources)
     {
         MemberInfo[] members =
         [
-            .. NodeOptionsReader.LoadMembers(config)
+            .. NodeOptionsReader.LoadMembers(sources)
                 .Select((member, i) => new MemberInfo(new((ulong)i + 1), member.Name, member.PeerAddress, member.ClientAddress)),
         ];
         return members.Select(member => new Node(

@@ -1,4 +1,4 @@
-using System.Text;
+using ActorQuorum.Text;
 
 namespace ActorQuorum.Configuration.Hocon;
 
@@ -14,8 +14,6 @@ internal sealed record HoconInclude(string Name, bool IsRequired, bool MayGuessE
 /// <summary>Reads files and their includes, enforcing <see cref="HoconLimits"/>.</summary>
 internal sealed class HoconFiles
 {
-    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
-
     private readonly List<string> _missing = [];
     private int _filesRead;
 
@@ -80,51 +78,17 @@ internal sealed class HoconFiles
         if (++_filesRead > HoconLimits.Files)
             throw requestedAt.Error($"more than {HoconLimits.Files} files are included in total; include fewer.");
         var start = new Origin(file.Name, 1);
-        byte[] bytes;
+        string text;
         try
         {
-            bytes = ReadBounded(file.Name, start);
+            text = SavedText.ReadAll(File.OpenRead(file.Name), HoconLimits.FileSizeBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw start.Error($"the file cannot be read: {e.Message}", e);
         }
 
-        return new HoconParser(Decode(bytes, start), file, this, scopes, nestingDepth).ParseRoot();
-    }
-
-    private static byte[] ReadBounded(string path, Origin start)
-    {
-        using var stream = File.OpenRead(path);
-        using var content = new MemoryStream();
-        var chunk = new byte[4096];
-        for (int length; (length = stream.Read(chunk)) > 0;)
-        {
-            if (content.Length + length > HoconLimits.FileSizeBytes)
-            {
-                throw start.Error(
-                    $"the file is larger than {HoconLimits.FileSizeBytes} bytes, the limit for a configuration; "
-                    + "check that it is the right file.");
-            }
-
-            content.Write(chunk, 0, length);
-        }
-
-        return content.ToArray();
-    }
-
-    private static string Decode(byte[] bytes, Origin start)
-    {
-        try
-        {
-            return StrictUtf8.GetString(bytes);
-        }
-        catch (DecoderFallbackException e)
-        {
-            var valid = Math.Clamp(e.Index, 0, bytes.Length);
-            var line = 1 + bytes.AsSpan(0, valid).Count((byte)'\n');
-            throw new ConfigurationException(start.File, line, $"byte {valid} of the file is not valid UTF-8: save the file as UTF-8.", e);
-        }
+        return new HoconParser(text, file, this, scopes, nestingDepth).ParseRoot();
     }
 
     private static bool IsUsable(string path) => !string.IsNullOrWhiteSpace(path) && !path.Contains('\0', StringComparison.Ordinal);

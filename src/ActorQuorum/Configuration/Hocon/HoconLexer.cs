@@ -1,4 +1,5 @@
 using System.Globalization;
+using ActorQuorum.Text;
 
 namespace ActorQuorum.Configuration.Hocon;
 
@@ -6,15 +7,30 @@ internal sealed class HoconLexer(string text, string file)
 {
     private const string Forbidden = "$\"{}[]:=,+#`^?!@*&\\";
 
+    private const string PathAdvice = "In a Windows path, write / or \\\\ for each \\, as in \"C:/data/n1\"";
+
     private int _index;
     private int _line = 1;
 
+    /// <summary>The position in the text of the token that was returned last.</summary>
+    public int TokenStart { get; private set; }
+
     public HoconToken Next()
+    {
+        var token = ReadToken();
+        return token.Text.Contains(SavedText.Invalid, StringComparison.Ordinal)
+            ? throw new ConfigurationException(file, token.Line, $"this line has {SavedText.InvalidAdvice}.")
+            : token;
+    }
+
+    private HoconToken ReadToken()
     {
         var start = _index;
         SkipWhitespace();
         var leading = start == _index ? "" : text[start.._index];
+        while (SkipBlockComment()) SkipWhitespace();
         SkipComment();
+        TokenStart = _index;
         if (_index >= text.Length) return new(TokenKind.End, "", leading, _line);
 
         var line = _line;
@@ -60,6 +76,17 @@ internal sealed class HoconLexer(string text, string file)
         _index = end < 0 ? text.Length : end;
     }
 
+    // HOCON has no block comments, but appsettings.json does.
+    private bool SkipBlockComment()
+    {
+        if (!StartsWith("/*")) return false;
+        var end = text.IndexOf("*/", _index + 2, StringComparison.Ordinal);
+        if (end < 0) throw Error("the comment that starts with /* is not closed: add */ at its end.");
+        _line += text.AsSpan(_index, end - _index).Count('\n');
+        _index = end + 2;
+        return true;
+    }
+
     private string ReadUnquoted()
     {
         var start = _index;
@@ -70,7 +97,8 @@ internal sealed class HoconLexer(string text, string file)
         }
 
         if (_index > start) return text[start.._index];
-        throw Error($"'{text[_index]}' is not allowed here: put the text in \"quotes\" if it is part of a string.");
+        var advice = text[_index] == '\\' ? $" {PathAdvice}." : "";
+        throw Error($"'{text[_index]}' is not allowed here: put the text in \"quotes\" if it is part of a string.{advice}");
     }
 
     // Whether a '+' belongs to a number such as 1e+5. Everywhere else it is a reserved character.
@@ -105,7 +133,8 @@ internal sealed class HoconLexer(string text, string file)
         {
             if (_index >= text.Length || text[_index] == '\n')
                 throw Error(
-                    "the string is not closed before the end of the line: add the closing '\"', or use \"\"\" for a multi-line string.");
+                    "the string is not closed before the end of the line: add the closing '\"', or use \"\"\" for a multi-line string."
+                    + (content.ToString().Contains('"', StringComparison.Ordinal) ? $" {PathAdvice}." : ""));
             var c = text[_index++];
             if (c == '"') return content.ToString();
             if (c == '\\') content.Append(ReadEscape());
@@ -127,7 +156,7 @@ internal sealed class HoconLexer(string text, string file)
             'r' => '\r',
             't' => '\t',
             'u' => ReadUnicodeEscape(),
-            _ => throw Error("unknown escape after '\\': use one of \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\uXXXX."),
+            _ => throw Error($"unknown escape after '\\'. {PathAdvice}. The escapes are \\\" \\\\ \\/ \\b \\f \\n \\r \\t \\uXXXX."),
         };
     }
 
@@ -135,7 +164,7 @@ internal sealed class HoconLexer(string text, string file)
     {
         if (_index + 4 > text.Length
             || !ushort.TryParse(text.AsSpan(_index, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code))
-            throw Error("\\u needs four hexadecimal digits, as in \\u00e9.");
+            throw Error($"\\u needs four hexadecimal digits, as in \\u00e9. {PathAdvice}.");
         _index += 4;
         return (char)code;
     }

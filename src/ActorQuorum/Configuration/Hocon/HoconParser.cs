@@ -68,6 +68,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
             SkipNewlines();
         }
 
+        RequireQuotes(key);
         var value = ParseValue(valuePath, nesting, $"a value for '{key}'");
         if (separator == TokenKind.Append)
             value = new ConcatenationNode(origin, [new PreviousNode(origin), new ArrayNode(origin, [value])]);
@@ -125,6 +126,7 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
         {
             SkipNewlines();
             if (TryClose(TokenKind.CloseBracket, origin, "array", "]")) return new ArrayNode(origin, items);
+            RequireQuotes(null);
             items.Add(ParseValue(null, nesting, "an element of the array or ']'"));
             RequireSeparator(TokenKind.CloseBracket, "']'");
         }
@@ -140,6 +142,15 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
             throw origin.Error($"the substitution ${{{path} is not closed: expected '}}', found {_token.Describe()}.");
         Advance();
         return new SubstitutionNode(origin, [.. scopes.Select(scope => scope.Append(path)).Distinct()], isOptional);
+    }
+
+    private void RequireQuotes(HoconPath? key)
+    {
+        if (_token.Kind is not (TokenKind.Unquoted or TokenKind.OpenBracket or TokenKind.Assign)) return;
+
+        // In "a = b//c:d", the colon is part of a comment.
+        if (_token.Kind == TokenKind.Unquoted && text.AsSpan(_lexer.TokenStart + _token.Text.Length) is not [':', ..]) return;
+        if (MissingQuotes.Explain(text.AsSpan(_lexer.TokenStart), key) is { } advice) throw Here.Error(advice);
     }
 
     private bool TryClose(TokenKind close, Origin start, string what, string symbol)

@@ -1,80 +1,105 @@
+using System.Globalization;
 using ActorQuorum.Configuration.Hocon;
 using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Configuration.Sources;
 using Akka.Configuration;
-using Akka.Remote;
-using AkkaObject = Akka.Configuration.Hocon.HoconObject;
 
 namespace ActorQuorum.Configuration.Loading;
 
 /// <summary>
-/// The <c>akka { }</c> section of a node's configuration file. Includes and substitutions are resolved first, and the result is passed
-/// to Akka's parser as text. Akka ignores unknown keys, so this class rejects keys that look like typos.
+/// The <c>akka { }</c> section of a node's settings. Includes and substitutions are resolved first, and the result is passed to Akka's
+/// parser as text. Akka ignores unknown keys, so this class rejects keys that look like typos.
 /// </summary>
 internal static class AkkaSection
 {
-    private const string Key = "akka";
+    public const string TlsKey = "akka.remote.socket.tls.enabled";
 
-    private static readonly Config Reference = AkkaDefaults.Settings
-        .WithFallback(ConfigurationFactory.FromResource<RemoteActorRefProvider>("Akka.Remote.Configuration.Remote.conf"))
-        .WithFallback(ConfigurationFactory.Default());
+    private const string Key = AkkaKeys.Root;
 
-    /// <summary>Returns the Akka settings in a file, or an empty configuration if the section is missing.</summary>
-    /// <exception cref="ConfigurationException">The file is malformed, or the section has an invalid key or value.</exception>
-    public static Config Read(string path, string? nodeName)
+    /// <summary>Returns the Akka settings, or an empty configuration if the section is missing.</summary>
+    /// <param name="field">The section.</param>
+    /// <param name="warnings">Receives a message for each key of a transport that has no effect.</param>
+    /// <exception cref="ConfigurationException">The section has an invalid key or value.</exception>
+    public static Config Read(HoconField? field, List<string> warnings)
     {
-        if (NodeOptionsReader.ReadTopLevelSection(path, Key, nodeName) is not { } field) return Config.Empty;
-        if (field.Value is not HoconObject section)
+        if (field is null) return Config.Empty;
+        if (field.Value is not HoconObject written)
             throw field.KeyOrigin.Error($"{Key} must be an object, {Key} {{ … }}, but is {field.Value.Describe()}.");
-        Check(Key, section);
+        var section = Check([Key], written, warnings);
         return OldMutualTls.Translate(ConfigurationFactory.ParseString($"{Key} {HoconText.Render(section)}"), section);
     }
+
+    public static bool HasTls(Config akka) => akka.GetString(TlsKey, null) is "on" or "true" or "yes";
 
     /// <summary>
     /// Checks for misspelled keys. An unknown key may belong to another library, so it is only rejected if it resembles a known key.
     /// </summary>
-    private static void Check(string path, HoconObject section)
+    /// <returns>The section with its values in the forms that Akka reads.</returns>
+    private static HoconObject Check(string[] path, HoconObject section, List<string> warnings)
     {
-        // Skip sections that Akka does not define. Their keys are chosen by the user, for example actor paths and type names.
-        if (!Reference.HasPath(path) || !Reference.GetValue(path).IsObject()) return;
-        var known = GetKnownKeys(path);
+        var known = AkkaKeys.GetKnown(path);
+        var result = new HoconObject(section.Origin, new(section.Fields));
         foreach (var (key, field) in section.Fields)
         {
-            var fullPath = $"{path}.{key}";
+            var fullPath = string.Join('.', [.. path, key]);
             if (key.Contains('.', StringComparison.Ordinal) || key.Contains(',', StringComparison.Ordinal)) continue;
-            if (!known.Contains(key))
-            {
-                // Typos rarely change the first letter. Without this rule, other libraries' short keys would be reported as typos.
-                var candidates = known.Where(k => char.ToLowerInvariant(k[0]) == char.ToLowerInvariant(key.FirstOrDefault()));
-                if (Spelling.Nearest(fullPath, candidates.Select(k => $"{path}.{k}")) is { } nearest)
-                    throw field.KeyOrigin.Error($"unknown key '{fullPath}'; did you mean '{nearest}'?");
-                continue;
-            }
+            if (fullPath == "akka.remote.dot-netty" || (path is [_, "remote", "socket", ..] && !known.Contains(key)))
+                warnings.Add($"{field.KeyOrigin}: {fullPath} has no effect. NodeSystem.conf lists the keys of akka.remote.socket.");
 
-            var isObject = Reference.GetValue(fullPath).IsObject();
-            if (field.Value is HoconObject inner) CheckObject(fullPath, field, inner, isObject);
-            else if (isObject)
-                throw field.KeyOrigin.Error($"{fullPath} must be an object, {key} {{ … }}, but is {field.Value.Describe()}.");
+            // Sections that Akka does not define are skipped. Their keys are chosen by the user, for example actor paths and type names.
+            if (known.Contains(key)) result.Fields[key] = field with { Value = CheckValue([.. path, key], field, warnings) };
+            else ThrowIfMisspelled(path, key, field, known);
         }
+
+        return result;
     }
 
-    private static void CheckObject(string path, HoconField field, HoconObject inner, bool isObject)
+    private static void ThrowIfMisspelled(string[] path, string key, HoconField field, HashSet<string> known)
     {
-        if (!isObject) throw field.KeyOrigin.Error($"{path} must be a value, but is an object.");
-        Check(path, inner);
+        // Typos rarely change the first letter. Without this rule, other libraries' short keys would be reported as typos.
+        var candidates = known.Where(k => char.ToLowerInvariant(k[0]) == char.ToLowerInvariant(key.FirstOrDefault()));
+        var section = string.Join('.', path);
+        if (Spelling.Nearest($"{section}.{key}", candidates.Select(k => $"{section}.{k}")) is { } nearest)
+            throw field.KeyOrigin.Error($"unknown key '{section}.{key}'; did you mean '{nearest}'?");
     }
 
-    private static HashSet<string> GetKnownKeys(string path)
+    private static HoconValue CheckValue(string[] path, HoconField field, List<string> warnings)
     {
-        var keys = new HashSet<string>(StringComparer.Ordinal);
-        for (var config = Reference; config is not null; config = config.Fallback)
+        var fullPath = string.Join('.', path);
+        var reference = AkkaKeys.Reference.GetValue(fullPath);
+        return field.Value switch
         {
-            if (config.Root.GetObject() is not { } root) continue;
-            AkkaObject? found = root;
-            foreach (var step in path.Split('.'))
-                found = found is not null && found.Items.TryGetValue(step, out var value) && value.IsObject() ? value.GetObject() : null;
-            if (found is not null) keys.UnionWith(found.Items.Keys);
-        }
-
-        return keys;
+            HoconObject inner when reference.IsObject() => Check(path, inner, warnings),
+            _ when reference.IsObject() =>
+                throw field.KeyOrigin.Error($"{fullPath} must be an object, {path[^1]} {{ … }}, but is {field.Value.Describe()}."),
+            HoconObject { Fields.Count: > 0 } list when list.Fields.Keys.All(index => index.All(char.IsAsciiDigit)) =>
+                new HoconArray(list.Origin, [.. list.Fields.Values.Select(item => item.Value)]),
+            HoconObject => throw field.KeyOrigin.Error($"{fullPath} must be a value, but is an object."),
+            HoconScalar file when path is [.., "tls", _, "path" or "key"] && PathCheck.FindProblem(file.Text) is { } problem =>
+                throw field.KeyOrigin.Error($"{fullPath} {problem}"),
+            HoconScalar { Kind: not ScalarKind.Null } scalar when reference.IsString() => Convert(scalar, reference.GetString() ?? ""),
+            var other => other,
+        };
     }
+
+    /// <summary>Converts spellings that Akka does not know, such as <c>True</c> and <c>00:00:02</c>. The default tells the type.</summary>
+    private static HoconScalar Convert(HoconScalar value, string defaultText) => value with
+    {
+        Text = defaultText switch
+        {
+            "on" or "off" or "true" or "false" => value.Text.ToLowerInvariant() switch
+            {
+                "1" => "on",
+                "0" => "off",
+                ("on" or "off" or "true" or "false" or "yes" or "no") and var flag => flag,
+                _ => value.Text,
+            },
+            _ when HoconUnits.TryParseDuration(defaultText, out _) && !HoconUnits.TryParseDuration(value.Text, out _)
+                && !HoconUnits.TryParseSize(value.Text, out _) && CommonUnits.TryParseDuration(value.Text, out var duration) =>
+                string.Create(CultureInfo.InvariantCulture, $"{duration.TotalMilliseconds}ms"),
+            _ when HoconUnits.TryParseSize(defaultText, out _) && !HoconUnits.TryParseSize(value.Text, out _)
+                && CommonUnits.TryParseSize(value.Text, out var sizeBytes) => string.Create(CultureInfo.InvariantCulture, $"{sizeBytes}b"),
+            _ => value.Text,
+        },
+    };
 }

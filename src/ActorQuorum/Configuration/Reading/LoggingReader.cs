@@ -56,7 +56,7 @@ internal static class LoggingReader
     private static LogFileOptions? ReadFile(SettingsSection section)
     {
         var field = section.Field("file");
-        if (field.Value is HoconScalar) return section.OptionalText("file") is { } path ? new() { Path = path } : null;
+        if (field.Value is HoconScalar) return section.OptionalPath("file") is { } path ? new() { Path = path } : null;
 
         // "path" is missing only if this object overrode an earlier shorthand string. Fail rather than silently drop the log file.
         if (field.Value is HoconObject o && !o.Fields.ContainsKey("path"))
@@ -66,7 +66,7 @@ internal static class LoggingReader
         }
 
         var file = section.Section("file");
-        return file.OptionalText("path") is not { } filePath ? null : new LogFileOptions
+        return file.OptionalPath("path") is not { } filePath ? null : new LogFileOptions
         {
             Path = filePath,
             Format = file.Choice("format", Formats),

@@ -15,7 +15,10 @@ internal static class MembersReader
 
     public static bool HasMembers(SettingsSection cluster) => cluster.Field("members").Value is not HoconObject { Fields.Count: 0 };
 
-    public static IReadOnlyList<MemberContact> Read(SettingsSection cluster)
+    /// <param name="cluster">The section <c>cluster</c>.</param>
+    /// <param name="peers">Reads the peer addresses.</param>
+    /// <param name="clients">Reads the client addresses.</param>
+    public static IReadOnlyList<MemberContact> Read(SettingsSection cluster, AddressReader peers, AddressReader clients)
     {
         if (cluster.Field("members").Value is not HoconObject members)
             throw cluster.Error("members", "must be an object, members { n1 { … } }, with the name of each member as its key.");
@@ -30,7 +33,10 @@ internal static class MembersReader
         }
 
         var usedAddresses = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        return [.. members.Fields.Select(m => Read(m.Key, m.Value, usedAddresses)).OrderBy(m => m.Name, StringComparer.Ordinal)];
+        var contacts = members.Fields.Select(m => Read(m.Key, m.Value, peers, clients, usedAddresses)).ToArray();
+        return contacts.CountBy(m => m.Name).FirstOrDefault(count => count.Value > 1).Key is { } repeated
+            ? throw cluster.Error("members", $"has two members named \"{repeated}\": give each its own name.")
+            : [.. contacts.OrderBy(m => m.Name, StringComparer.Ordinal)];
     }
 
     /// <summary>Returns an error message, or null if the name is valid. Names must be safe to use in paths and addresses.</summary>
@@ -41,33 +47,43 @@ internal static class MembersReader
             ? null
             : $"must have 1 to {MaxNameLength} letters (a-z, A-Z), digits, '.', '_' and '-', but is \"{text}\".";
 
-    private static MemberContact Read(string name, HoconField member, Dictionary<string, string> usedAddresses)
+    private static MemberContact Read(
+        string label, HoconField member, AddressReader peers, AddressReader clients, Dictionary<string, string> usedAddresses)
     {
+        // Variables and JSON arrays cannot use every name as a key, so the name can also be a value.
+        var name = (member.Value as HoconObject)?.Fields.GetValueOrDefault("name")?.Value switch
+        {
+            null => label,
+            HoconScalar { Kind: not ScalarKind.Null } scalar => scalar.Text,
+            var other => throw member.KeyOrigin.Error($"the name of a member must be a string, but is {other.Describe()}."),
+        };
         if (ValidateName(name) is { } reason) throw member.KeyOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {reason}");
-        var path = $"{UnknownKeyCheck.Members}.{name}";
+        var path = $"{UnknownKeyCheck.Members}.{label}";
         if (member.Value is not HoconObject fields)
             throw member.KeyOrigin.Error($"{path} must be an object with peer and client, but is {member.Value.Describe()}.");
-        return new MemberContact(name, ReadAddress("peer"), ReadAddress("client"));
+        var hasNoClient = fields.Fields.GetValueOrDefault("client")?.Value is HoconScalar { Kind: ScalarKind.Null };
+        return new MemberContact(name, ReadAddress("peer", peers), hasNoClient ? "" : ReadAddress("client", clients));
 
-        string ReadAddress(string key)
+        string ReadAddress(string key, AddressReader reader)
         {
             if (!fields.Fields.TryGetValue(key, out var field))
                 throw member.KeyOrigin.Error($"{path}.{key} is missing: write {key} = \"host:port\".");
-            if (field.Value is not HoconScalar { Kind: ScalarKind.String } scalar || !IsHostAndPort(scalar.Text))
+            if (field.Value is not HoconScalar { Kind: ScalarKind.String } scalar)
             {
                 throw field.KeyOrigin.Error(
                     $"{path}.{key} must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:7101\", "
                     + $"but is {field.Value.Describe()}.");
             }
 
-            if (!usedAddresses.TryAdd(scalar.Text, $"{path}.{key}"))
+            var address = reader.Read(scalar.Text, problem => field.KeyOrigin.Error($"{path}.{key} {problem}"));
+            if (!usedAddresses.TryAdd(address, $"{path}.{key}"))
             {
                 throw field.KeyOrigin.Error(
-                    $"{path}.{key} is \"{scalar.Text}\", which is also the value of {usedAddresses[scalar.Text]}: "
+                    $"{path}.{key} is \"{address}\", which is also the value of {usedAddresses[address]}: "
                     + "each address needs its own host or port.");
             }
 
-            return scalar.Text;
+            return address;
         }
     }
 

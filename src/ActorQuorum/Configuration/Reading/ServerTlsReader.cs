@@ -9,12 +9,14 @@ internal static class ServerTlsReader
         ["required"] = ClientCertificates.Required,
     };
 
+    public static AddressReader GetAddressReader(ServerTlsOptions? tls) => new(tls is not null, "server.tls.certificate");
+
     /// <summary>Returns null if the client address does not use TLS.</summary>
     public static ServerTlsOptions? Read(SettingsSection section)
     {
         var mode = section.Choice("client-certificates", Modes);
         var allowsPlain = section.Flag("allow-plain");
-        var (certificate, authority) = (section.OptionalText("certificate"), section.OptionalText("authority"));
+        var (certificate, authority) = (section.OptionalPath("certificate"), section.OptionalPath("authority"));
         if (certificate is null)
         {
             // A user who sets any other TLS key expects encryption, so fail rather than silently serve plaintext.
@@ -39,7 +41,7 @@ internal static class ServerTlsReader
         return new()
         {
             Certificate = certificate,
-            Key = section.OptionalText("key"),
+            Key = section.OptionalPath("key"),
             Password = section.OptionalText("password"),
             ClientCertificates = mode,
             Authority = authority,

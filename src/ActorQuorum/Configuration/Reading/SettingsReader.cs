@@ -55,7 +55,7 @@ internal static class SettingsReader
     {
         SegmentSizeBytes = storage.Size("segment-size", 64 * KiB, GiB),
         ReserveBytes = storage.Size("reserve", 0, TiB),
-        CheckInterval = storage.IsNull("check-interval")
+        CheckInterval = storage.IsOff("check-interval")
             ? null
             : storage.Duration("check-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
         QuotaBytes = storage.IsNull("quota") ? null : storage.Size("quota", MiB, TiB),
@@ -144,8 +144,8 @@ internal static class SettingsReader
 
     public static CompactionOptions ReadCompaction(SettingsSection section) => new()
     {
-        MaxAge = section.IsNull("max-age") ? null : section.Duration("max-age", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
-        MaxRevisions = section.IsNull("max-revisions") ? null : section.Count("max-revisions", 1, int.MaxValue),
+        MaxAge = section.IsOff("max-age") ? null : section.Duration("max-age", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
+        MaxRevisions = section.IsOff("max-revisions") ? null : section.Count("max-revisions", 1, int.MaxValue),
     };
 
     public static NodeRuntime ReadRuntime(SettingsSection root) =>
@@ -153,22 +153,24 @@ internal static class SettingsReader
 
     public static RoleOptions ReadRoles(SettingsSection section) => new()
     {
-        OnLeader = section.OptionalText("on-leader"),
-        OnFollower = section.OptionalText("on-follower"),
+        OnLeader = section.OptionalPath("on-leader"),
+        OnFollower = section.OptionalPath("on-follower"),
         Timeout = section.Duration("timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromHours(1)),
     };
 
-    public static ServerOptions ReadServer(SettingsSection section) => new()
+    public static ServerOptions ReadServer(SettingsSection section)
     {
-        ListenAddresses = section.Texts("listen"),
-        MonitoringAddresses = section.Texts("monitoring-listen"),
-        AllowedHosts = section.Texts("allowed-hosts"),
-        AdminAddress = section.OptionalText("admin-address") is { } address && !MembersReader.IsHostAndPort(address)
-            ? throw section.Error(
-                "admin-address", $"must be \"host:port\" with a port from 1 to 65535, such as \"127.0.0.1:2390\", but is \"{address}\".")
-            : section.OptionalText("admin-address"),
-        Tls = ServerTlsReader.Read(section.Section("tls")),
-    };
+        var tls = ServerTlsReader.Read(section.Section("tls"));
+        var addresses = ServerTlsReader.GetAddressReader(tls);
+        return new()
+        {
+            ListenAddresses = addresses.ReadListenList(section, "listen"),
+            MonitoringAddresses = AddressReader.Plain.ReadListenList(section, "monitoring-listen"),
+            AllowedHosts = section.Texts("allowed-hosts"),
+            AdminAddress = addresses.ReadListen(section, "admin-address"),
+            Tls = tls,
+        };
+    }
 
     public static MetricsOptions ReadMetrics(SettingsSection section)
     {

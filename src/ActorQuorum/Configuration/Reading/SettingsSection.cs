@@ -17,7 +17,12 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
         ["off"] = false,
         ["yes"] = true,
         ["no"] = false,
+        ["1"] = true,
+        ["0"] = false,
     };
+
+    private static readonly HashSet<string> OffWords =
+        new(["off", "never", "none", "disabled", "false", "no"], StringComparer.OrdinalIgnoreCase);
 
     public string GetPath(string key) => path.Length == 0 ? key : $"{path}.{key}";
 
@@ -26,6 +31,9 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     public bool IsSet(string key) => Field(key).KeyOrigin.File != ReferenceConfiguration.Name;
 
     public bool IsNull(string key) => Field(key).Value is HoconScalar { Kind: ScalarKind.Null };
+
+    /// <summary>Whether a limit or an interval is turned off, with null or with a word such as <c>off</c>.</summary>
+    public bool IsOff(string key) => IsNull(key) || (Field(key).Value is HoconScalar scalar && OffWords.Contains(scalar.Text));
 
     /// <summary>Creates an error for a key. If the user did not set the key, the error points to the enclosing object.</summary>
     public ConfigurationException Error(string key, string problem)
@@ -52,7 +60,11 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
         var other => throw Error(key, $"must be a non-empty string, but is {other.Describe()}."),
     };
 
-    /// <summary>Returns the strings of an array. A single string counts as an array with one element.</summary>
+    /// <summary>Returns the path of a file or a directory, or null.</summary>
+    public string? OptionalPath(string key) =>
+        OptionalText(key) is { } text && PathCheck.FindProblem(text) is { } problem ? throw Error(key, problem) : OptionalText(key);
+
+    /// <summary>Returns the strings of an array. A variable or a flag holds them in one string, separated by commas.</summary>
     public IReadOnlyList<string> Texts(string key)
     {
         var value = Field(key).Value;
@@ -63,8 +75,9 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
             // IConfiguration represents an array as an object with the keys 0, 1 and so on, and an empty array as an empty string.
             HoconObject entries
                 when entries.Fields.Keys.All(index => int.TryParse(index, NumberStyles.None, CultureInfo.InvariantCulture, out _)) =>
-                [.. entries.Fields.Values.Select(field => field.Value)],
-            HoconScalar { Text: "" } => [],
+                [.. entries.Fields.OrderBy(entry => int.Parse(entry.Key, CultureInfo.InvariantCulture)).Select(entry => entry.Value.Value)],
+            HoconScalar { Kind: ScalarKind.Null } => [],
+            HoconScalar { Kind: ScalarKind.String } list => [.. SplitList(list.Text).Select(item => list with { Text = item })],
             _ => [value],
         };
         if (items.Length == 0) return [];
@@ -76,7 +89,7 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max)
     {
         var value = Field(key).Value;
-        if (!HoconUnits.TryParseDuration(GetNumberText(value), out var duration))
+        if (!CommonUnits.TryParseDuration(GetNumberText(value), out var duration))
             throw Error(key, $"must be a duration such as 50ms, 7s or 2m, but is {value.Describe()}.");
         return duration >= min && duration <= max
             ? duration
@@ -86,7 +99,7 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     public long Size(string key, long min, long max)
     {
         var value = Field(key).Value;
-        if (!HoconUnits.TryParseSize(GetNumberText(value), out var sizeBytes))
+        if (!CommonUnits.TryParseSize(GetNumberText(value), out var sizeBytes))
             throw Error(key, $"must be a size such as 512KiB, 64MiB or 1GiB, but is {value.Describe()}.");
         return sizeBytes >= min && sizeBytes <= max
             ? sizeBytes
@@ -114,6 +127,10 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     }
 
     public bool Flag(string key) => Choice(key, Flags);
+
+    private static IEnumerable<string> SplitList(string text) =>
+        (text is ['[', .., ']'] && !text.Contains("::", StringComparison.Ordinal) ? text[1..^1] : text)
+            .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(item => item.Trim('"'));
 
     /// <summary>Returns the text of a number, or of a string that may contain one. Returns "" for other values.</summary>
     private static string GetNumberText(HoconValue value) =>

@@ -7,7 +7,10 @@ internal static class UnknownKeyCheck
 {
     public const string Members = "cluster.members";
 
-    private static readonly string[] MemberKeys = ["peer", "client"];
+    public static IReadOnlyList<string> MemberKeys { get; } = ["peer", "client", "name"];
+
+    /// <summary>The paths of all sections and keys.</summary>
+    public static IEnumerable<string> Paths => GetPaths("", ReferenceConfiguration.Values);
 
     public static void Check(HoconObject values) => Check("", values, ReferenceConfiguration.Values);
 
@@ -17,8 +20,7 @@ internal static class UnknownKeyCheck
         {
             var full = Join(path, key);
             if (!reference.Fields.TryGetValue(key, out var known))
-                throw field.KeyOrigin.Error(
-                    FormatError(full, path, reference.Fields.Keys, [.. GetPaths("", ReferenceConfiguration.Values)]));
+                throw field.KeyOrigin.Error(FormatError(full, path, reference.Fields.Keys, [.. Paths]));
             if (field.Value is not HoconObject inner) continue;
             if (full == Members) CheckMembers(inner);
             else if (known.Value is HoconObject innerReference) Check(full, inner, innerReference);
@@ -41,7 +43,6 @@ internal static class UnknownKeyCheck
 
     private static string FormatError(string full, string path, IEnumerable<string> siblings, IReadOnlyList<string> known)
     {
-        if (full == "akka") return $"the akka section is inside {ReferenceConfiguration.RootKey}: move it to the top level.";
         var section = path.Length == 0 ? ReferenceConfiguration.RootKey : path;
         return Spelling.Nearest(full, known) is { } nearest
             ? $"unknown key '{full}'; did you mean '{nearest}'?"

@@ -1,0 +1,58 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Sources;
+using ActorQuorum.Joining;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.Cli.Client;
+
+/// <summary>How to call the node that a configuration describes, or all members if it names no node.</summary>
+internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
+{
+    /// <exception cref="ConfigurationException">A source is invalid.</exception>
+    public static ConfiguredNode Read(SettingSources sources)
+    {
+        var settings = new MergedSettings(sources);
+        var root = settings.ToSection(settings.Resolve(sources.NodeName).Node);
+        if (root.Section("node").OptionalText("name") is not null)
+        {
+            var options = NodeOptionsReader.Load(sources);
+            return new([GetOwnEndpoint(options)], options);
+        }
+
+        var members = NodeOptionsReader.LoadMembers(sources).Where(member => member.ClientAddress.Length > 0).ToArray();
+        var first = NodeOptionsReader.Load(sources with { NodeName = members.FirstOrDefault()?.Name });
+        return new([.. members.Select(member => GetScheme(first) + WithoutWildcard(member.ClientAddress))], first);
+    }
+
+    public static string GetOwnEndpoint(NodeOptions options)
+    {
+        var advertised = options.Members.FirstOrDefault(member => member.Name == options.Name)?.ClientAddress
+            ?? throw new CommandFailedException(ExitCode.Usage, "a node of the constant election serves no clients.");
+
+        // The advertised address may work only from outside, behind NAT. A certificate is valid only for that address, though.
+        var address = options.Server.Tls is null && options.Server.ListenAddresses is [var listen, ..] ? listen : advertised;
+        return GetScheme(options) + WithoutWildcard(address);
+    }
+
+    /// <summary>Returns TLS with the node's own certificates, or null if the node serves plaintext.</summary>
+    /// <exception cref="CommandFailedException">A file cannot be used.</exception>
+    public TlsClient? LoadTls()
+    {
+        try
+        {
+            return Options.Server.Tls is null
+                ? null
+                : OwnCertificates.CreateClient(Options, OwnCertificates.GetAuthorities(Options).First());
+        }
+        catch (ArgumentException e)
+        {
+            throw new CommandFailedException(ExitCode.Usage, e.Message, e);
+        }
+    }
+
+    private static string GetScheme(NodeOptions options) => options.Server.Tls is null ? "" : "https://";
+
+    private static string WithoutWildcard(string address) => HostAndPort.Parse(address).OrLoopback().ToString();
+}

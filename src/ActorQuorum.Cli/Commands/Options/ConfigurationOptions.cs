@@ -1,0 +1,72 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Sources;
+
+namespace ActorQuorum.Cli.Commands.Options;
+
+/// <summary>The options that supply a node's settings. Variables override the files, and <c>--set</c> overrides both.</summary>
+internal sealed class ConfigurationOptions
+{
+    private readonly Option<string[]> _files = new("--config", "-c")
+    {
+        Description = $"The node's configuration: a HOCON file or an appsettings.json. Can be repeated. "
+            + $"${EnvironmentSettings.Prefix}… variables override it.",
+        HelpName = "FILE",
+    };
+
+    private readonly Option<string?> _name = new("--name", "-n")
+    {
+        Description = "The name of the node [default: node.name in the configuration].", HelpName = "NAME",
+    };
+
+    private readonly Option<string[]> _settings = new("--set")
+    {
+        Description = "Sets a key of the configuration, as in election.timeout=1s. Can be repeated.", HelpName = "KEY=VALUE",
+    };
+
+    public ConfigurationOptions() => _settings.Validators.Add(result =>
+    {
+        if (result.Tokens.Any(token => token.Value.IndexOf('=', StringComparison.Ordinal) < 1))
+            result.AddError("--set needs KEY=VALUE, such as election.timeout=1s.");
+    });
+
+    public void AddTo(Command command)
+    {
+        command.Add(_files);
+        command.Add(_name);
+        command.Add(_settings);
+    }
+
+    /// <summary>Whether the command line has a file or a setting.</summary>
+    public bool IsGiven(ParseResult parsed) => parsed.GetValue(_files) is [_, ..] || parsed.GetValue(_settings) is [_, ..];
+
+    /// <summary>Whether any source exists.</summary>
+    public bool HasSource(ParseResult parsed) => IsGiven(parsed) || GetSources(parsed).Layers.Any(layer => layer.Count > 0);
+
+    public SettingSources GetSources(ParseResult parsed)
+    {
+        var variables = EnvironmentSettings.GetVariables();
+        return new()
+        {
+            Files = parsed.GetValue(_files) ?? [],
+            Layers = [EnvironmentSettings.Read(variables), [.. (parsed.GetValue(_settings) ?? []).Select(ToSetting)]],
+            NodeName = parsed.GetValue(_name),
+            VariableNames = [.. variables.Keys],
+        };
+    }
+
+    /// <exception cref="CommandFailedException">There is no source.</exception>
+    /// <exception cref="ConfigurationException">A source is invalid.</exception>
+    public NodeOptions Load(ParseResult parsed) => HasSource(parsed)
+        ? NodeOptionsReader.Load(GetSources(parsed))
+        : throw new CommandFailedException(
+            ExitCode.Usage,
+            $"there is no configuration: pass --config FILE, or set variables such as {EnvironmentSettings.Prefix}NODE__NAME.");
+
+    private static Setting ToSetting(string word)
+    {
+        var parts = word.Split('=', 2, StringSplitOptions.TrimEntries);
+        return Setting.Create(parts[0], parts[1] == "null" ? null : parts[1], $"--set {parts[0]}");
+    }
+}

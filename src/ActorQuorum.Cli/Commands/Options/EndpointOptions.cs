@@ -1,0 +1,50 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Configuration;
+
+namespace ActorQuorum.Cli.Commands.Options;
+
+/// <summary>The options that say where the nodes are and how to connect to them: addresses and certificates, or a configuration.</summary>
+/// <param name="description">What the command does with the addresses.</param>
+internal sealed class EndpointOptions(string description)
+{
+    private readonly Option<string[]> _endpoints = new("--endpoints")
+    {
+        Description = $"{description} [default: ${string.Join(" or $", EndpointList.Variables)}, else the configured node, "
+            + $"else {string.Join(',', EndpointList.Default)}].",
+        HelpName = "HOST:PORT,...",
+        CustomParser = EndpointList.Parse,
+    };
+
+    private readonly TlsOptions _tls = new();
+    private readonly ConfigurationOptions _configuration = new();
+
+    public void AddTo(Command command)
+    {
+        command.Add(_endpoints);
+        _tls.AddTo(command);
+        _configuration.AddTo(command);
+    }
+
+    public string[] GetEndpoints(ParseResult parsed) => Find(parsed).Endpoints;
+
+    public TlsClient? LoadTls(ParseResult parsed) => _tls.Load(parsed) ?? Find(parsed).Node?.LoadTls();
+
+    private (string[] Endpoints, ConfiguredNode? Node) Find(ParseResult parsed)
+    {
+        var node = _configuration.IsGiven(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
+        if ((parsed.GetValue(_endpoints) is [_, ..] given ? given : node?.Endpoints ?? EndpointList.FromEnvironment()) is { } endpoints)
+            return (endpoints, node);
+        try
+        {
+            node = _configuration.HasSource(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
+        }
+        catch (ConfigurationException)
+        {
+            // The variables may be only a part of a program's settings, with the rest in a file that this command was not given.
+        }
+
+        return (node?.Endpoints ?? EndpointList.Default, node);
+    }
+}

@@ -1,0 +1,77 @@
+using ActorQuorum.Text;
+
+namespace ActorQuorum.Cli.Invocation;
+
+/// <summary>The lines of a file or of standard input, in any usual encoding.</summary>
+internal sealed class TextInput : IDisposable
+{
+    // A pipe's writer may keep it open until this process exits.
+    private static readonly TimeSpan s_restTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly string _name;
+    private readonly TextReader _reader;
+    private readonly bool _isFile;
+
+    /// <param name="name">What the input is, for messages.</param>
+    /// <param name="reader">The text.</param>
+    /// <param name="isFile">Whether the text has an end that can be waited for.</param>
+    public TextInput(string name, TextReader reader, bool isFile) => (_name, _reader, _isFile) = (name, reader, isFile);
+
+    /// <summary>The number of the line that was read last, starting at 1.</summary>
+    public int LineNumber { get; private set; }
+
+    /// <param name="what">What the input is, for messages, such as "the transaction".</param>
+    /// <param name="path">The file, or null for standard input.</param>
+    /// <param name="maxBytes">The size above which the input is refused.</param>
+    /// <exception cref="CommandFailedException">The file cannot be opened.</exception>
+    public static TextInput Open(string what, string? path, int maxBytes)
+    {
+        var name = $"{what} from {path ?? "standard input"}";
+        if (path is not null) return new(name, new SavedText(Translate(name, () => File.OpenRead(path)), maxBytes), isFile: true);
+        return new(name, Console.IsInputRedirected ? new SavedText(Console.OpenStandardInput(), maxBytes) : Console.In, isFile: false);
+    }
+
+    /// <summary>Returns the next line, or null at the end.</summary>
+    /// <exception cref="CommandFailedException">The input cannot be read, is too large, or is not valid in its encoding.</exception>
+    public string? ReadLine()
+    {
+        LineNumber++;
+        var line = Translate(_name, _reader.ReadLine);
+        return line is not null && line.Contains(SavedText.Invalid, StringComparison.Ordinal)
+            ? throw new CommandFailedException(ExitCode.Usage, $"cannot read {_name}: line {LineNumber} has {SavedText.InvalidAdvice}.")
+            : line;
+    }
+
+    /// <summary>Returns the next line that is not blank, or null. It never waits for a terminal, and briefly for a pipe.</summary>
+    public string? FindMore()
+    {
+        if (_reader is not SavedText) return null;
+        var reading = Task.Run(() =>
+        {
+            while (ReadLine() is { } line)
+            {
+                if (!string.IsNullOrWhiteSpace(line)) return line;
+            }
+
+            return null;
+        });
+        return Task.WaitAny([reading], _isFile ? Timeout.InfiniteTimeSpan : s_restTimeout) < 0 ? null : reading.GetAwaiter().GetResult();
+    }
+
+    public void Dispose()
+    {
+        if (_isFile) _reader.Dispose();
+    }
+
+    private static T Translate<T>(string name, Func<T> read)
+    {
+        try
+        {
+            return read();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new CommandFailedException(ExitCode.Usage, $"cannot read {name}: {e.Message}", e);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using ActorQuorum.Configuration.Loading;
+using Spectre.Console;
+
+namespace ActorQuorum.Cli.Output;
+
+/// <summary>Prints settings with their sources. The simple format is valid HOCON.</summary>
+internal static class SettingsOutput
+{
+    // Longer lines are not used to align the comments.
+    private const int MaxColumn = 72;
+
+    public static void Print(EffectiveSetting[] settings, OutputFormat format)
+    {
+        if (format == OutputFormat.Json)
+        {
+            JsonOutput.Print(json => json.WriteObjects(settings, setting =>
+            {
+                json.WriteString("key", setting.Key);
+                json.WriteString("value", setting.Value);
+                json.WriteString("source", setting.Source);
+            }));
+        }
+        else if (format == OutputFormat.Table)
+        {
+            var table = Tables.Create("key", "value", "source");
+            foreach (var (key, value, source) in settings) table.AddRow(Markup.Escape(key), Markup.Escape(value), Markup.Escape(source));
+            Tables.Print(table);
+        }
+        else
+        {
+            var lines = Array.ConvertAll(settings, setting => $"{setting.Key} = {setting.Value}");
+            var width = lines.Select(line => line.Length).Where(length => length <= MaxColumn).DefaultIfEmpty().Max();
+            foreach (var (line, setting) in lines.Zip(settings)) Console.WriteLine($"{line.PadRight(width)}  # {setting.Source}");
+        }
+    }
+}

@@ -1,0 +1,22 @@
+using System.Text.RegularExpressions;
+
+namespace ActorQuorum.Configuration.Hocon;
+
+/// <summary>Explains the most common mistake in HOCON: an address, a path or a time without quotes. HOCON reads ':' as '='.</summary>
+internal static partial class MissingQuotes
+{
+    private const int MaxLength = 300;
+
+    /// <summary>Returns advice if the text starts with an unquoted value that contains a colon, or else null.</summary>
+    /// <param name="text">The rest of the file.</param>
+    /// <param name="key">The key that the value belongs to, or null for an element of an array.</param>
+    public static string? Explain(ReadOnlySpan<char> text, HoconPath? key)
+    {
+        if (Value().Match(text[..Math.Min(text.Length, MaxLength)].ToString()) is not { Success: true } match) return null;
+        var value = key is not null && Secrets.IsSecret(key.Elements[^1]) ? "…" : match.Value.Replace('\\', '/');
+        return $"a value that contains ':' needs quotes: write {(key is null ? "" : $"{key} = ")}\"{value}\".";
+    }
+
+    [GeneratedRegex(@"\A(\[[0-9a-fA-F:.]*:[0-9a-fA-F:.]*\]|[^\s""{}\[\],:=#$]*):(\[[0-9a-fA-F:.]+\]|[^\s""{}\[\],#])*")]
+    private static partial Regex Value();
+}

@@ -1,0 +1,36 @@
+using System.Text.RegularExpressions;
+
+namespace ActorQuorum.Configuration.Reading;
+
+/// <summary>Finds paths that are valid, but cannot be what their author meant. A node would create a directory with that name.</summary>
+internal static partial class PathCheck
+{
+    /// <summary>Returns the problem, to follow the key in a message, or null. A path that exists is accepted: it may hold data.</summary>
+    public static string? FindProblem(string path) => Explain(path) is { } problem && !Path.Exists(path) ? problem : null;
+
+    private static string? Explain(string path) => path switch
+    {
+        _ when path.Any(char.IsControl) =>
+            $"contains a control character, because \\ starts an escape such as \\n or \\t: write \"{WithSlashes(path)}\".",
+        ['"' or '\'' or '“' or '„' or '‘', .., '"' or '\'' or '”' or '“' or '’'] =>
+            $"is {path}, and those quotes would be part of the name: use straight double quotes in a file, and none in a variable.",
+        "~" or ['~', '/' or '\\', ..] => $"is \"{path}\", but only a shell expands ~: write the full path.",
+        _ when Variable().IsMatch(path) =>
+            $"is \"{path}\", but variables are not expanded in a string: write the full path, or in HOCON ${{HOME}}\"/data\".",
+        _ when path != path.Trim() => $"is \"{path}\", which starts or ends with a space: remove the space.",
+        _ => null,
+    };
+
+    private static string WithSlashes(string path) => string.Concat(path.Select(c => c switch
+    {
+        '\b' => "/b",
+        '\f' => "/f",
+        '\n' => "/n",
+        '\r' => "/r",
+        '\t' => "/t",
+        _ => c == '\\' || char.IsControl(c) ? "/" : c.ToString(),
+    }));
+
+    [GeneratedRegex(@"\$\{[^}]+\}|\$\([^)]+\)|\A\$[A-Za-z_]|%[A-Za-z_]{3,}%")]
+    private static partial Regex Variable();
+}

@@ -1,0 +1,27 @@
+using ActorQuorum.Configuration.Hocon;
+using ActorQuorum.Configuration.Reading;
+
+namespace ActorQuorum.Configuration.Sources;
+
+/// <summary>Compares keys without regard to letter case, '-' and '_', so that <c>DataDir</c> and <c>DATA_DIR</c> are data-dir.</summary>
+internal static class KeyNames
+{
+    public static bool AreSame(string a, string b) => Fold(a) == Fold(b);
+
+    public static string Fold(string key) => string.Concat(key.Where(c => c is not ('-' or '_')).Select(char.ToLowerInvariant));
+
+    /// <summary>Whether a key is spelled like the name of an environment variable.</summary>
+    public static bool IsCapitals(string key) => key.Any(char.IsUpper) && !key.Any(char.IsLower);
+
+    /// <summary>Returns the known keys of the section at a path, which starts with the root key. A value has none.</summary>
+    public static IReadOnlyCollection<string> GetKnown(string[] path) => path switch
+    {
+        [] => [ReferenceConfiguration.RootKey, AkkaKeys.Root],
+        [AkkaKeys.Root, ..] => AkkaKeys.GetKnown(path),
+        [_, "cluster", "members", _] => UnknownKeyCheck.MemberKeys,
+        [_] => [.. ReferenceConfiguration.Values.Fields.Keys, AkkaKeys.Root],
+        _ => path.Skip(1).Aggregate(
+            (HoconObject?)ReferenceConfiguration.Values, (section, key) => section?.Fields.GetValueOrDefault(key)?.Value as HoconObject)
+            is { } found ? found.Fields.Keys : [],
+    };
+}

@@ -1,0 +1,138 @@
+using System.Globalization;
+using ActorQuorum.Configuration.Hocon;
+using ActorQuorum.Configuration.Reading;
+
+namespace ActorQuorum.Configuration.Sources;
+
+/// <summary>
+/// Rewrites the keys of each source as <c>reference.conf</c> spells them, before the sources are merged. Unknown keys stay as they
+/// are, so that the error can quote them.
+/// </summary>
+/// <param name="keepsCapitals">Whether the variable <c>…__MEMBERS__N1__PEER</c> names the member N1 rather than n1.</param>
+internal sealed class KeySpelling(bool keepsCapitals)
+{
+    private const string Root = ReferenceConfiguration.RootKey;
+
+    private readonly List<string> _earlierMembers = [];
+    private readonly List<string> _fileMembers = [];
+    private ObjectNode _akka = null!;
+    private bool _isFile;
+
+    /// <summary>Rewrites one source. Call it for the sources in their order.</summary>
+    public ObjectNode Rewrite(ObjectNode layer, bool isFile)
+    {
+        var result = new ObjectNode(layer.Origin);
+        var hasRoot = layer.Fields.ContainsKey(Root);
+        (_isFile, _akka) = (isFile, new ObjectNode(layer.Origin));
+        foreach (var (key, assignments) in layer.Fields)
+        {
+            foreach (var assignment in assignments)
+            {
+                var (name, value) = Find([], key, assignment);
+
+                // Substitutions can refer to any root key by its own spelling. One without settings is a variable of the user's.
+                var isOurs = name == key || (value is ObjectNode section && (!isFile || !hasRoot || HasSettings(section)));
+                if (isFile && name != key) result.Assign([key], assignment.KeyOrigin, assignment.Value);
+                if (name == AkkaKeys.Root && !(isFile && key == name)) AddSockets(assignment.KeyOrigin, value);
+                else if (isOurs) result.Assign([name], assignment.KeyOrigin, Rewrite([name], value));
+            }
+        }
+
+        result.Include(_akka);
+        _earlierMembers.AddRange(_fileMembers);
+        return result;
+    }
+
+    private static bool HasSettings(ObjectNode section) =>
+        section.Fields.Keys.Any(key => KeyNames.GetKnown([Root]).Any(known => KeyNames.AreSame(known, key.Split(':', '.')[0])));
+
+    /// <summary>In a program's settings, <c>akka</c> is for the program's own actor system, which has no socket transport.</summary>
+    private void AddSockets(Origin origin, HoconNode akka)
+    {
+        foreach (var socket in Children(Rewrite([AkkaKeys.Root], akka), "remote").SelectMany(remote => Children(remote, "socket")))
+            _akka.Assign([AkkaKeys.Root, "remote", "socket"], origin, socket);
+
+        static IEnumerable<HoconNode> Children(HoconNode node, string key) =>
+            (node as ObjectNode)?.Fields.GetValueOrDefault(key)?.Select(assignment => assignment.Value) ?? [];
+    }
+
+    private HoconNode Rewrite(string[] path, HoconNode node) => (path, node) switch
+    {
+        ([not (Root or AkkaKeys.Root), ..], _) => node,
+        ([Root, "storage"], LiteralNode { Value.Kind: ScalarKind.String }) => Nest("kind", node.Origin, node),
+        ([Root, "logging", "file"], LiteralNode { Value.Kind: ScalarKind.String }) => Nest("path", node.Origin, node),
+        ([Root, "cluster", "members"], ArrayNode array) => Rewrite(path, Number(array)),
+        (_, ConcatenationNode joined) when joined.Parts.Any(part => part is ObjectNode) =>
+            new ConcatenationNode(joined.Origin, [.. joined.Parts.Select(part => part is ObjectNode ? Rewrite(path, part) : part)]),
+        (_, ObjectNode section) => Rewrite(path, section),
+        _ => node,
+    };
+
+    private ObjectNode Rewrite(string[] path, ObjectNode section)
+    {
+        var result = new ObjectNode(section.Origin);
+        foreach (var (key, assignments) in section.Fields)
+        {
+            foreach (var assignment in assignments)
+            {
+                var (name, value) = path is [Root, "cluster", "members"] ? FindMember(key, assignment) : Find(path, key, assignment);
+                string[] inner = path is [Root] && name == AkkaKeys.Root ? [name] : [.. path, name];
+
+                // An IConfiguration holds an empty section as a key without a value, which must not replace the defaults.
+                if (!_isFile && value is LiteralNode { Value: { Kind: ScalarKind.Null } or { Text: "" } }
+                    && (inner is [Root, "cluster", "members"] || KeyNames.GetKnown(inner).Count > 0)) continue;
+                (inner.Length == 1 ? _akka : result).Assign([name], assignment.KeyOrigin, Rewrite(inner, value));
+            }
+        }
+
+        return result;
+    }
+
+    /// <summary>Returns the known spelling of a key. A key that is a whole path, as in <c>"Node:Name"</c>, is split.</summary>
+    private static (string Name, HoconNode Value) Find(string[] path, string key, Assignment assignment)
+    {
+        var known = KeyNames.GetKnown(path);
+        if (known.Contains(key)) return (key, assignment.Value);
+        var parts = key.Split([':', '.'], 2);
+        if (known.FirstOrDefault(name => KeyNames.AreSame(name, parts[0])) is { } found)
+            return (found, parts is [_, var rest] ? Nest(rest, assignment.KeyOrigin, assignment.Value) : assignment.Value);
+        var isAkkaVariable = path is [AkkaKeys.Root, ..] && assignment.KeyOrigin.Line == 0 && KeyNames.IsCapitals(key);
+        return (isAkkaVariable ? key.ToLowerInvariant().Replace('_', '-') : key, assignment.Value);
+    }
+
+    /// <summary>A member's name is part of the cluster's id, so every node must arrive at the same spelling.</summary>
+    private (string Name, HoconNode Value) FindMember(string key, Assignment assignment)
+    {
+        var separator = key.LastIndexOfAny([':', '.']);
+        var value = assignment.Value;
+        if (separator > 0 && value is LiteralNode) (key, value) = (key[..separator], Nest(key[(separator + 1)..], value.Origin, value));
+        var isVariable = !_isFile && KeyNames.IsCapitals(key) && value is ObjectNode fields && fields.Fields.Keys.All(KeyNames.IsCapitals);
+        var name = _earlierMembers.Find(earlier => earlier == key)
+            ?? _earlierMembers.Find(earlier => key.Equals(earlier, StringComparison.OrdinalIgnoreCase))
+            ?? _earlierMembers.Find(earlier => isVariable && key == earlier.ToUpperInvariant().Replace('-', '_').Replace('.', '_'))
+            ?? (isVariable && !keepsCapitals ? key.ToLowerInvariant() : key);
+        (_isFile ? _fileMembers : _earlierMembers).Add(name);
+        return (name, value);
+    }
+
+    /// <summary>Turns a list of members into an object with the keys 0, 1 and so on, as an IConfiguration does.</summary>
+    private static ObjectNode Number(ArrayNode members)
+    {
+        var result = new ObjectNode(members.Origin);
+        foreach (var (index, member) in members.Items.Index())
+        {
+            if (member is not ObjectNode fields || !fields.Fields.Keys.Any(key => KeyNames.AreSame(key, "name")))
+                throw member.Origin.Error($"each element of {UnknownKeyCheck.Members} must be an object with name, peer and client.");
+            result.Assign([index.ToString(CultureInfo.InvariantCulture)], member.Origin, member);
+        }
+
+        return result;
+    }
+
+    private static ObjectNode Nest(string key, Origin origin, HoconNode value)
+    {
+        var section = new ObjectNode(origin);
+        section.Assign([key], origin, value);
+        return section;
+    }
+}

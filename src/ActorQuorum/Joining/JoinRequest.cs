@@ -1,0 +1,112 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using Google.Protobuf;
+using Member = ActorQuorum.Etcd.Member;
+
+namespace ActorQuorum.Joining;
+
+/// <summary><c>cluster.join</c>: gets the members of a cluster from one of its nodes, and finds this node among them.</summary>
+internal static class JoinRequest
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// The timeout for a node that has joined before. It is short because such a node only verifies the cluster id, and starts even
+    /// if there is no response.
+    /// </summary>
+    private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>Returns the options without addresses to ask, and with <c>Join</c> set if this node joins for the first time.</summary>
+    /// <param name="options">The node's settings.</param>
+    /// <param name="tls">TLS for the call, or null to use the node's own certificates.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="IOException">
+    /// No member responds, or the cluster is another one, needs a newer release, or has not added this node yet.
+    /// </exception>
+    public static async Task<NodeOptions> PrepareAsync(NodeOptions options, TlsClient? tls, CancellationToken cancellationToken)
+    {
+        var prepared = options with { JoinAddresses = [] };
+        if (options.JoinAddresses.Count == 0 || options.Join is not null) return prepared;
+        var endpoints = string.Join(',', options.JoinAddresses);
+        ClusterJoin? previousJoin = null;
+        MemberListResponse answer;
+        try
+        {
+            previousJoin = NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options);
+            answer = await ListMembersAsync(options, tls, isFirst: previousJoin is null, cancellationToken).ConfigureAwait(false);
+        }
+        catch (CallFailedException) when (previousJoin is not null)
+        {
+            return prepared;
+        }
+        catch (Exception e) when (e is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new IOException($"{options.Name} cannot join: {e.Message}", e);
+        }
+
+        if (answer.FeatureLevel > FeatureLevel.Current)
+        {
+            throw new IOException(
+                $"{options.Name} cannot join: the cluster at {endpoints} is at feature level {answer.FeatureLevel}, "
+                + $"but this release supports only level {FeatureLevel.Current}. Install the release that the members run.");
+        }
+
+        if (previousJoin is not null)
+        {
+            return answer.Header.ClusterId == previousJoin.ClusterId
+                ? prepared
+                : throw new IOException(
+                    $"{options.Name} cannot join: its data directory {options.DataDirectory} "
+                    + $"belongs to cluster {previousJoin.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}. "
+                    + "Start it without --join and cluster.join, or give it its own data directory.");
+        }
+
+        try
+        {
+            return prepared with { Join = ClusterJoin.Find(options, answer.Header.ClusterId, [.. answer.Members.Select(ToMemberInfo)]) };
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new IOException($"{options.Name} cannot join at {endpoints}: {e.Message}", e);
+        }
+    }
+
+    private static async Task<MemberListResponse> ListMembersAsync(
+        NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken)
+    {
+        var usesOwn = tls is null && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
+        var clients = usesOwn ? OwnCertificates.GetAuthorities(options).Select(ca => OwnCertificates.CreateClient(options, ca)) : [tls!];
+        var request = new MemberListRequest { Linearizable = isFirst }.ToByteString();
+        CallFailedException? firstFailure = null;
+        foreach (var client in clients)
+        {
+            using var group = new EndpointGroup(
+                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, OwnCertificates.Names))], hasLogin: false);
+            try
+            {
+                var answer = await group.CallAsync(
+                    (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("Cluster", "MemberList"), null, call, request),
+                    isWrite: false, isFirst ? Timeout : RejoinTimeout, cancellationToken).ConfigureAwait(false);
+                return MemberListResponse.Parser.ParseFrom(answer);
+            }
+            catch (CallFailedException e) when (e.IsTlsError)
+            {
+                firstFailure ??= e;
+            }
+        }
+
+        throw firstFailure!;
+    }
+
+    private static MemberInfo ToMemberInfo(Member member) => new(
+        new MemberId(member.ID), member.Name, GetAddress(member.PeerURLs), GetAddress(member.ClientURLs)) { IsLearner = member.IsLearner };
+
+    private static string GetAddress(IEnumerable<string> urls) =>
+        urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found
+            ? EndpointAddress.HostAndPort(found)
+            : "";
+}
