@@ -18,6 +18,7 @@ internal static class CommandLine
     [
         ("run", RunCommand.Build),
         ("cluster", ClusterCommand.Build),
+        (EtcdCommand.Name, EtcdCommand.Build),
         ("config", ConfigCommand.Build),
         ("vote", VoteCommand.Build),
         ("put", KeyCommands.BuildPut),

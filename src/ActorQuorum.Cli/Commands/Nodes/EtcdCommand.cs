@@ -1,0 +1,96 @@
+using System.CommandLine;
+using ActorQuorum.Cli.EtcdFlags;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Nodes;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Loading;
+using ActorQuorum.Configuration.Sources;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Server.Http;
+
+namespace ActorQuorum.Cli.Commands.Nodes;
+
+/// <summary><c>etcd</c>: runs one node with etcd's flags, variables or file.</summary>
+internal static class EtcdCommand
+{
+    public const string Name = "etcd";
+
+    public static Command Build()
+    {
+        var flags = new Argument<string[]>("FLAGS") { Description = "etcd's flags.", Arity = ArgumentArity.ZeroOrMore };
+        var check = new Option<bool>("--check") { Description = "Print the settings that the flags stand for, and do not start." };
+        var command = new DocumentedCommand(
+            Name,
+            "Runs one node with etcd's flags, its ETCD_ variables or its YAML file. Names each flag that it ignores, and refuses those "
+            + "that would change a guarantee.",
+            "aq etcd --data-dir /var/lib/aq --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379",
+            "aq etcd --config-file etcd.conf.yml --check")
+        {
+            HasOwnFlags = true,
+        };
+        command.Add(flags);
+        command.Add(check);
+        command.SetAction((parsed, _) => RunAsync(parsed.GetValue(flags) ?? [], parsed.GetValue(check)));
+        return command;
+    }
+
+    /// <summary>Returns the node's settings, with a warning for each ignored flag. ActorQuorum's variables override the flags.</summary>
+    /// <exception cref="ConfigurationException">A flag is unknown, invalid or refused.</exception>
+    public static (NodeOptions Options, SettingSources Sources) Load(FlagSet flags, IReadOnlyDictionary<string, string> variables)
+    {
+        var translation = Translation.Of(flags);
+        var sources = new SettingSources
+        {
+            Layers = [translation.Settings, EnvironmentSettings.Read(variables)], VariableNames = [.. variables.Keys],
+        };
+        var options = NodeOptionsReader.Load(sources);
+
+        // As in etcd, the --initial flags count only at the first start. They often stay in a manifest for years.
+        var state = flags["initial-cluster-state"];
+        var joins = state?.Text == "existing" && IsNew(options);
+        var addresses = options.JoinAddresses.Count > 0 || !joins ? options.JoinAddresses : translation.JoinAddresses;
+        if (joins && addresses.Count == 0) throw state!.Error("is existing, but --initial-cluster has no other member to join.");
+        return (options with { JoinAddresses = addresses, Warnings = [.. flags.Notices, .. options.Warnings] }, sources);
+    }
+
+    private static bool IsNew(NodeOptions options) =>
+        options.Storage == StorageKind.Memory || !File.Exists(Path.Combine(options.DataDirectory, IdentityFile.Name))
+        || ResetDirectory.IsResetAndEmpty(new LocalFileSystem(), options);
+
+    private static async Task<int> RunAsync(string[] arguments, bool onlyChecks)
+    {
+        var variables = EnvironmentSettings.GetVariables();
+        var flags = new FlagSet(arguments, variables);
+        if (flags["version"] is { IsOn: true })
+        {
+            Console.WriteLine($"etcd Version: {NodePages.ApiVersion}\nActorQuorum Version: {ProductVersion.Text}");
+            return ExitCode.Ok;
+        }
+
+        var (options, sources) = Load(flags, variables);
+
+        // Standard error shows these at every log level, and also if the start fails.
+        foreach (var warning in options.Warnings) ErrorLine.Write(warning);
+        if (onlyChecks)
+        {
+            SettingsOutput.Print(
+                [.. EffectiveSettings.List(sources, options).Where(s => s.Source != EffectiveSettings.Default)], OutputFormat.Simple);
+            return ExitCode.Ok;
+        }
+
+        try
+        {
+            options = await ClusterJoinCheck.PrepareAsync(options with { Warnings = [] });
+        }
+        catch (CommandFailedException e) when (e.ExitCode == ExitCode.NoQuorum)
+        {
+            throw new CommandFailedException(
+                e.ExitCode, $"{e.Message} If those are not the members' client addresses, set ACTORQUORUM__CLUSTER__JOIN.", e);
+        }
+
+        return await NodeRun.RunAsync(options, debug: false, follow: false);
+    }
+}

@@ -1,0 +1,36 @@
+using System.Net;
+using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.Cli.EtcdFlags;
+
+/// <summary>One URL of a flag.</summary>
+/// <param name="Address">host:port.</param>
+/// <param name="IsTls">Whether the scheme is https.</param>
+/// <param name="From">The flag.</param>
+internal sealed record EtcdUrl(string Address, bool IsTls, FlagValue From)
+{
+    public string Host => HostAndPort.Parse(Address).UriHost;
+
+    public int Port => HostAndPort.Parse(Address).Port;
+
+    public bool IsLoopback => Host == "localhost" || (IPAddress.TryParse(Host, out var address) && IPAddress.IsLoopback(address));
+
+    public static EtcdUrl[] ReadAll(FlagValue? value) => value is null ? []
+        : value.Items is [_, ..] urls ? [.. urls.Select(url => Read(url, value))]
+        : throw value.Error("has no URL.");
+
+    public static EtcdUrl Read(string url, FlagValue from)
+    {
+        var parts = url.TrimEnd('/').Split("://", 2);
+        return parts is ["http" or "https", var address] && MembersReader.IsHostAndPort(address)
+            ? new(address, parts[0] == "https", from)
+            : throw from.Error($"has \"{url}\", which is not an http or https URL with a port, such as http://10.0.0.1:2379.");
+    }
+
+    /// <summary>Returns whether the URLs use TLS.</summary>
+    public static bool RequireOneScheme(IReadOnlyList<EtcdUrl> urls, string side) =>
+        urls.FirstOrDefault(url => url.IsTls != urls[0].IsTls) is { } other
+            ? throw other.From.Refuse($"the URLs for {side} mix http and https, but TLS is on for all of them or for none")
+            : urls[0].IsTls;
+}

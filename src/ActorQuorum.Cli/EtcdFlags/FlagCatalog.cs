@@ -1,0 +1,89 @@
+namespace ActorQuorum.Cli.EtcdFlags;
+
+/// <summary>One of etcd's flags, and what <c>aq etcd</c> does with it.</summary>
+internal sealed record Flag(string Name, bool IsSwitch)
+{
+    /// <summary>Why the flag has no effect, or null.</summary>
+    public string? IgnoredBecause { get; init; }
+
+    /// <summary>Why the flag is refused, and what to do; or null.</summary>
+    public string? RefusedBecause { get; init; }
+
+    /// <summary>The values for which a refused flag is accepted, because they turn its feature off.</summary>
+    public IReadOnlyList<string> Harmless { get; init; } = [];
+}
+
+/// <summary>The flags of etcd 3.4 to 3.6. Names are without <c>experimental-</c>, which etcd drops as flags mature.</summary>
+internal static class FlagCatalog
+{
+    private const string Experimental = "experimental-";
+
+    // In these lists, a name that ends with ? is a switch: it takes a value only after '='.
+    private static readonly Dictionary<string, Flag> s_flags = ((IEnumerable<Flag>)
+    [
+        .. Used("name data-dir config-file heartbeat-interval election-timeout quota-backend-bytes max-request-bytes max-txn-ops"),
+        .. Used("listen-peer-urls listen-client-urls listen-client-http-urls listen-metrics-urls advertise-client-urls"),
+        .. Used("initial-advertise-peer-urls initial-cluster initial-cluster-state initial-cluster-token"),
+        .. Used("auto-compaction-mode auto-compaction-retention corrupt-check-time auth-token-ttl cors host-whitelist"),
+        .. Used("cert-file key-file trusted-ca-file client-cert-auth? peer-cert-file peer-key-file peer-trusted-ca-file"),
+        .. Used("peer-client-cert-auth? log-level log-outputs log-format debug? version?"),
+
+        .. Ignored(
+            "ActorQuorum has its own storage",
+            "wal-dir max-wals max-snapshots snapshot-count snapshot-catchup-entries backend-batch-interval backend-batch-limit "
+            + "backend-bbolt-freelist-type compaction-batch-limit compaction-sleep-interval memory-mlock? "
+            + "txn-mode-write-with-shared-buffer? bootstrap-defrag-threshold-megabytes stop-grpc-service-on-defrag?"),
+        .. Ignored(
+            "this is always on",
+            "pre-vote? strict-reconfig-check? enable-grpc-gateway? initial-corrupt-check? compact-hash-check-enabled? "
+            + "enable-lease-checkpoint? enable-lease-checkpoint-persist?"),
+        .. Ignored(
+            "ActorQuorum has its own limits and timeouts",
+            "max-concurrent-streams grpc-keepalive-min-time grpc-keepalive-interval grpc-keepalive-timeout raft-read-timeout "
+            + "raft-write-timeout socket-reuse-port? socket-reuse-address? initial-election-tick-advance? max-learners "
+            + "compact-hash-check-time downgrade-check-time wait-cluster-ready-timeout"),
+        .. Ignored("idle watches get a progress notification every ten minutes, or when they ask", "watch-progress-notify-interval"),
+        .. Ignored("ActorQuorum has its own tokens and password hashes", "auth-token bcrypt-cost"),
+        .. Ignored("the operating system chooses the newest version of TLS", "tls-max-version"),
+        .. Ignored("a node does not call its own client address", "client-cert-file client-key-file"),
+        .. Ignored("members never check the address that a connection comes from", "peer-skip-client-san-verification?"),
+        .. Ignored(
+            "ActorQuorum has its own logs and metrics",
+            "logger log-package-levels enable-log-rotation? log-rotation-config-json metrics enable-pprof? warning-apply-duration "
+            + "warning-unary-request-duration enable-distributed-tracing? distributed-tracing-address distributed-tracing-service-name "
+            + "distributed-tracing-instance-id distributed-tracing-sampling-rate"),
+        .. Ignored(
+            "ActorQuorum does not have that feature",
+            "feature-gates v2-deprecation discovery-fallback discovery-proxy discovery-srv-name self-signed-cert-validity "
+            + "set-member-localaddr? proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout"),
+
+        .. Refused("it can split the cluster at every start. To go on without a quorum, run `aq recover` once", "force-new-cluster?"),
+        .. Refused("every write is flushed. For a store that needs no disk, set ACTORQUORUM__STORAGE=memory", "unsafe-no-fsync?"),
+        .. Refused("only the v3 API is served", "enable-v2? enable-v2v3 proxy", "off"),
+        .. Refused("list the members in --initial-cluster", "discovery discovery-srv discovery-endpoints discovery-token"),
+        .. Refused("generated certificates prove nothing. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
+        .. Refused("revoked certificates would be accepted. Replace the certificate authority instead", "client-crl-file peer-crl-file"),
+        .. Refused(
+            "every certificate from the authority would be accepted. Use an authority that signs only the allowed ones",
+            "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname"),
+        .. Refused("a member has one certificate for both directions", "peer-client-cert-file peer-client-key-file"),
+        .. Refused("the operating system's TLS policy decides. Set it there, and remove the flag", "cipher-suites"),
+        .. Refused("the operating system's TLS policy decides. Set it there, and remove the flag", "tls-min-version", "TLS1.2"),
+
+        // Not etcd's own, but a popular image turns authentication on with it.
+        .. Refused("authentication would stay off. Run `aq user add root` and `aq auth enable` once", "root-password root-password-file"),
+    ]).ToDictionary(flag => flag.Name);
+
+    public static IEnumerable<string> Names => s_flags.Keys;
+
+    /// <summary>Returns null if etcd has no such flag.</summary>
+    public static Flag? Find(string name) =>
+        s_flags.GetValueOrDefault(name.StartsWith(Experimental, StringComparison.Ordinal) ? name[Experimental.Length..] : name);
+
+    private static IEnumerable<Flag> Used(string names) => names.Split(' ').Select(name => new Flag(name.TrimEnd('?'), name[^1] == '?'));
+
+    private static IEnumerable<Flag> Ignored(string why, string names) => Used(names).Select(flag => flag with { IgnoredBecause = why });
+
+    private static IEnumerable<Flag> Refused(string why, string names, params string[] harmless) =>
+        Used(names).Select(flag => flag with { RefusedBecause = why, Harmless = harmless });
+}

@@ -1,0 +1,151 @@
+using ActorQuorum.Configuration.Hocon;
+
+namespace ActorQuorum.Cli.EtcdFlags;
+
+/// <summary>Translates the flags for members, addresses and TLS.</summary>
+internal sealed class NetworkFlags(Translation to)
+{
+    private const string DefaultPeerUrl = "http://localhost:2380";
+    private const string DefaultClientUrl = "http://localhost:2379";
+
+    private readonly FlagSet _flags = to.Flags;
+
+    public void Translate()
+    {
+        var name = _flags["name"]?.Text ?? "default";
+        to.Set("node.name", name, _flags["name"]);
+        to.Set("node.data-dir", _flags["data-dir"]?.Text ?? $"{name}.etcd", _flags["data-dir"]);
+        to.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? "etcd-cluster", _flags["initial-cluster-token"]);
+        var client = TranslateClients();
+        var members = ReadMembers(name);
+        TranslatePeers(members.Values);
+        foreach (var (index, (member, peer)) in members.Index())
+        {
+            to.Set($"cluster.members.{index}.name", member, peer.From);
+            to.Set($"cluster.members.{index}.peer", peer.Address, peer.From);
+            to.Set($"cluster.members.{index}.client", member == name ? client.Address : null, member == name ? client.From : peer.From);
+        }
+
+        if (_flags["initial-cluster-state"] is { Text: not ("new" or "existing") } state)
+            throw state.Error($"must be new or existing, but is \"{state.Text}\".");
+        if (_flags["initial-cluster-state"]?.Text != "existing") return;
+
+        // etcd asks the other members at their peer addresses, which here speak only Akka.Remote. Members on different hosts normally
+        // have the same client port. On one host, the client and peer ports are normally the same distance apart.
+        to.JoinAddresses =
+        [
+            .. from other in members
+               where other.Key != name
+               let port = other.Value.Host == members[name].Host ? other.Value.Port + client.Port - members[name].Port : client.Port
+               where port is > 0 and <= ushort.MaxValue
+               select $"{(client.IsTls ? "https://" : "")}{other.Value.Host}:{port}",
+        ];
+    }
+
+    /// <summary>Returns the advertised address.</summary>
+    private EtcdUrl TranslateClients()
+    {
+        EtcdUrl[] listen = [.. Urls("listen-client-urls", DefaultClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
+        if (_flags["listen-client-urls"] is { } given && _flags["advertise-client-urls"] is null)
+            throw given.Error("needs --advertise-client-urls, the URL that clients use.");
+        var advertised = Urls("advertise-client-urls", DefaultClientUrl);
+        to.Set("server.listen", string.Join(',', listen.Select(url => url.Address)), listen[0].From);
+        if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients")) TranslateClientTls(listen[0].From);
+        else IgnoreAll("the client URLs are http", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth");
+
+        if (EtcdUrl.ReadAll(_flags["listen-metrics-urls"]) is [var first, ..] metrics)
+        {
+            if (metrics.Any(url => url.IsTls)) throw first.From.Refuse("these addresses never use TLS. Use http, or the client URL");
+            to.Set("server.monitoring-listen", string.Join(',', metrics.Select(url => url.Address)), first.From);
+        }
+
+        TranslateHosts(listen, advertised);
+        return Choose(advertised, "a member has one client address");
+    }
+
+    private void TranslateClientTls(FlagValue urls)
+    {
+        if (_flags["cert-file"] is null || _flags["key-file"] is null)
+            throw urls.Error("is https, which needs --cert-file and --key-file.");
+        to.Copy("cert-file", "server.tls.certificate");
+        to.Copy("key-file", "server.tls.key");
+        to.Copy("trusted-ca-file", "server.tls.authority");
+        if (_flags["client-cert-auth"] is { IsOn: true } check)
+        {
+            if (_flags["trusted-ca-file"] is null) throw check.Refuse("it needs --trusted-ca-file, because the system's store is not used");
+            to.Set("server.tls.client-certificates", "required", check);
+        }
+        else if (_flags["trusted-ca-file"] is { } authority)
+        {
+            throw authority.Refuse(
+                "without --client-cert-auth, etcd requires a client certificate but ignores its name. Here the name is always the user. "
+                + "Add --client-cert-auth");
+        }
+    }
+
+    /// <summary>By default, etcd accepts every host name and origin. On loopback, the node keeps its own stricter default.</summary>
+    private void TranslateHosts(EtcdUrl[] listen, EtcdUrl[] advertised)
+    {
+        var limits = new[] { _flags["host-whitelist"], _flags["cors"] }.OfType<FlagValue>().Where(v => !v.Items.Contains("*")).ToArray();
+        var hosts = limits.SelectMany(limit => limit.Items)
+            .Select(item => item.Contains("://", StringComparison.Ordinal) && Uri.TryCreate(item, UriKind.Absolute, out var origin)
+                ? origin.Host
+                : item)
+            .Concat(advertised.Select(url => url.Host));
+        var isOpen = limits.Length == 0 && ((_flags["host-whitelist"] ?? _flags["cors"]) is not null || !listen.All(url => url.IsLoopback));
+        to.Set("server.allowed-hosts", isOpen ? "*" : string.Join(',', hosts.Distinct()), limits.FirstOrDefault());
+    }
+
+    private OrderedDictionary<string, EtcdUrl> ReadMembers(string name)
+    {
+        const string OneAddress = "a member has one peer address";
+        var own = Urls("initial-advertise-peer-urls", DefaultPeerUrl);
+        if (_flags["initial-cluster"] is not { } cluster) return new() { [name] = Choose(own, OneAddress) };
+        var urls = cluster.Items.Select(item => item.Split('=', 2) is [var member, var url]
+                ? (Name: member, Url: EtcdUrl.Read(url, cluster))
+                : throw cluster.Error($"has \"{item}\", which is not NAME=URL, such as infra1=http://10.0.0.1:2380."))
+            .ToLookup(member => member.Name, member => member.Url);
+        if (!urls.Contains(name)) throw cluster.Error($"has no member named \"{name}\": add it, or correct --name.");
+        if (_flags["initial-advertise-peer-urls"] is { } advertised && !own.Any(url => urls[name].Any(u => u.Address == url.Address)))
+            _flags.Ignore(advertised, $"the others dial {urls[name].First().Address}, as in {cluster.Source}");
+        return new(urls.Select(member => KeyValuePair.Create(member.Key, Choose([.. member], OneAddress))));
+    }
+
+    private void TranslatePeers(IEnumerable<EtcdUrl> members)
+    {
+        const string Tls = "akka.remote.socket.tls";
+        var all = Urls("listen-peer-urls", DefaultPeerUrl);
+        var listen = Choose(all, "a member listens for the others on one address");
+        to.Set("peers.listen", listen.Address, listen.From);
+        if (!EtcdUrl.RequireOneScheme([.. all, .. members], "peers"))
+        {
+            IgnoreAll("the peer URLs are http", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth");
+            if (!listen.IsLoopback) to.Set("peers.insecure", true, listen.From);
+            return;
+        }
+
+        if (_flags["peer-cert-file"] is null || _flags["peer-key-file"] is null || _flags["peer-trusted-ca-file"] is null)
+            throw listen.From.Error("is https, which needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file.");
+        if (_flags["peer-client-cert-auth"] is { IsOn: false } off) _flags.Ignore(off, "members always check each other's certificates");
+        to.Set($"{Tls}.enabled", "on", listen.From);
+        to.Copy("peer-cert-file", $"{Tls}.certificate.path");
+        to.Copy("peer-key-file", $"{Tls}.certificate.key");
+        to.Copy("peer-trusted-ca-file", $"{Tls}.authority.path");
+    }
+
+    /// <summary>Chooses the first URL that other machines can reach.</summary>
+    private EtcdUrl Choose(EtcdUrl[] urls, string why)
+    {
+        var chosen = urls.FirstOrDefault(url => !url.IsLoopback) ?? urls[0];
+        foreach (var url in urls.Where(url => url != chosen)) _flags.Note($"ignores {url.Address} in {url.From.Source}: {why}.");
+        return chosen;
+    }
+
+    private EtcdUrl[] Urls(string flag, string defaultUrl) =>
+        EtcdUrl.ReadAll(_flags[flag] ?? new(FlagCatalog.Find(flag)!, defaultUrl, new Origin($"etcd's default for --{flag}", 0)));
+
+    private void IgnoreAll(string why, params string[] names)
+    {
+        foreach (var name in names) _flags.Ignore(_flags[name], why);
+    }
+}

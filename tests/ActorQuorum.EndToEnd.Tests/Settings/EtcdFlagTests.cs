@@ -1,0 +1,130 @@
+using System.Text;
+using ActorQuorum.Cli.Commands.Nodes;
+using ActorQuorum.Cli.EtcdFlags;
+using ActorQuorum.Configuration;
+using ActorQuorum.EndToEnd.Tests.Harness;
+
+namespace ActorQuorum.EndToEnd.Tests.Settings;
+
+/// <summary>What etcd's flags, variables and file mean for a node. Nothing is started.</summary>
+public sealed class EtcdFlagTests : IDisposable
+{
+    private const string Https = "--listen-client-urls https://a:1 --advertise-client-urls https://a:1 --cert-file c --key-file k";
+
+    private readonly ScratchFolder _folder = new();
+
+    public void Dispose() => _folder.Dispose();
+
+    [Fact]
+    public void Without_flags_the_node_has_the_defaults_of_etcd()
+    {
+        var options = Load("");
+
+        (options.Name, options.DataDirectory, options.ClusterName).ShouldBe(("default", "default.etcd", "etcd-cluster"));
+        options.Members.ShouldBe([new("default", "localhost:2380", "localhost:2379")]);
+        options.Election.Timeout.ShouldBe(TimeSpan.FromSeconds(1));
+        options.Compaction.MaxAge.ShouldBeNull();
+        options.HasInsecurePeers.ShouldBeFalse();
+        options.Server.AllowedHosts.ShouldBe(["localhost"]);
+        options.Warnings.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void The_variables_of_a_Compose_file_describe_a_member()
+    {
+        var options = Load(
+            "-max-request-bytes 10485760 --quota-backend-bytes=16777216", "ETCD_NAME=Etcd-2", "ETCD_INITIAL_CLUSTER_TOKEN=t",
+            "ETCD_INITIAL_CLUSTER=Etcd-1=http://e1:2380,Etcd-2=http://e2:2380", "ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380",
+            "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379", "ETCD_ADVERTISE_CLIENT_URLS=http://e2:2379",
+            "ETCD_INITIAL_CLUSTER_STATE=existing", "ETCD_AUTO_COMPACTION_RETENTION=2", "ACTORQUORUM__ELECTION__TIMEOUT=2s");
+
+        options.Members.ShouldBe([new("Etcd-1", "e1:2380"), new("Etcd-2", "e2:2380", "e2:2379")]);
+        options.JoinAddresses.ShouldBe(["e1:2379"]);
+        (options.PeerListenAddress, options.HasInsecurePeers, options.ClusterName).ShouldBe(("0.0.0.0:2380", true, "t"));
+        options.Server.ListenAddresses.ShouldBe(["0.0.0.0:2379"]);
+        options.Server.AllowedHosts.ShouldBe(["*"]);
+        (options.Compaction.MaxAge, options.Election.Timeout).ShouldBe((TimeSpan.FromHours(2), TimeSpan.FromSeconds(2)));
+        (options.Limits.RequestSizeBytes, options.Log.QuotaBytes).ShouldBe((10 << 20, 16 << 20));
+    }
+
+    [Fact]
+    public void The_file_replaces_the_flags_however_it_was_saved()
+    {
+        var file = Path.Combine(_folder.Path, "etcd.yml");
+        const string Yaml = """
+            name: 'one'  # für Köln
+            wal-dir:
+            proxy: 'off'
+            force-new-cluster: false
+            auto-compaction-mode: revision
+            auto-compaction-retention: "1000"
+            log-outputs: [stdout, one.log]
+            listen-peer-urls: https://a:2380
+            initial-advertise-peer-urls: https://a:2380
+            peer-transport-security:
+              cert-file: p.crt
+              key-file: p.key
+              trusted-ca-file: ca.crt
+              auto-tls: false
+            hartbeat-interval: { a: [1] }
+            """;
+        File.WriteAllBytes(file, Encoding.Latin1.GetBytes(Yaml.Replace("\n", "\r\n")));
+
+        var options = Load($"--name two --config-file {file}");
+
+        (options.Name, options.Compaction.MaxRevisions, options.Logging.File!.Path).ShouldBe(("one", 1000, "one.log"));
+        options.Akka.GetString("akka.remote.socket.tls.certificate.key").ShouldBe("p.key");
+        options.Warnings.ShouldBe(
+        [
+            "ignores --name: as in etcd, the file replaces all flags.",
+            $"ignores hartbeat-interval ({file}:15): it is not a setting of etcd; did you mean heartbeat-interval?",
+        ]);
+    }
+
+    [Theory]
+    [InlineData("--snapshot-count 5", "--snapshot-count")]
+    [InlineData("--experimental-initial-corrupt-check", "--experimental-initial-corrupt-check")]
+    [InlineData("--cert-file c", "--cert-file: the client URLs are http")]
+    [InlineData("--quota-backend-bytes 1099511627776", "--quota-backend-bytes")]
+    [InlineData("--advertise-client-urls http://a:1,http://b:1", "b:1 in --advertise-client-urls")]
+    public void A_flag_without_effect_is_named(string flags, string name) =>
+        Load(flags).Warnings.ShouldHaveSingleItem().ShouldStartWith($"ignores {name}");
+
+    [Theory]
+    [InlineData("--force-new-cluster", "--force-new-cluster: it is refused")]
+    [InlineData("--unsafe-no-fsync=true", "--unsafe-no-fsync: it is refused")]
+    [InlineData("--enable-v2", "only the v3 API")]
+    [InlineData("--discovery-srv example.org", "--initial-cluster")]
+    [InlineData("--peer-cert-allowed-cn etcd", "every certificate")]
+    [InlineData("--client-crl-file x", "revoked")]
+    [InlineData("--tls-min-version TLS1.3", "TLS policy")]
+    [InlineData("--max-txn-ops 1000", "128 operations")]
+    [InlineData("--auth-token-ttl 10", "300 seconds")]
+    [InlineData(Https + " --trusted-ca-file ca", "Add --client-cert-auth")]
+    [InlineData(Https + " --listen-client-http-urls http://a:2", "mix http and https")]
+    [InlineData("--listen-peer-urls https://a:1 --initial-advertise-peer-urls https://a:1", "--peer-cert-file")]
+    [InlineData("--listen-client-urls unix://a:0 --advertise-client-urls http://a:1", "not an http or https URL")]
+    [InlineData("--name a --initial-cluster b=http://b:1", "no member named \"a\"")]
+    [InlineData("--initial-cluster-state existing", "no other member")]
+    [InlineData("--dta-dir x", "did you mean data-dir?")]
+    [InlineData("--client-cert-auth false", "--name=false")]
+    [InlineData("--election-timeout 100", "election.heartbeat is invalid")]
+    public void A_flag_that_would_change_a_guarantee_or_is_wrong_is_refused(string flags, string message) =>
+        Should.Throw<ConfigurationException>(() => Load(flags)).Message.ShouldContain(message);
+
+    [Theory]
+    [InlineData("name: a\nforce-new-cluster: true\n", ":2: force-new-cluster is refused")]
+    [InlineData("client-transport-security:\n  crl-file: x\n", ":2: client-crl-file is refused")]
+    [InlineData("name: a\n\tdata-dir: b\n", "not valid YAML")]
+    [InlineData("name: &a x\ndata-dir: *a\n", "without aliases")]
+    [InlineData("x: [[[[[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]]]]\n", "more than 16 levels")]
+    [InlineData("", "no settings")]
+    public void A_wrong_file_is_refused(string yaml, string message) =>
+        Should.Throw<ConfigurationException>(() => Load($"--config-file {_folder.Write("etcd.yml", yaml)}")).Message.ShouldContain(message);
+
+    private static NodeOptions Load(string flags, params string[] lines)
+    {
+        var variables = lines.Select(line => line.Split('=', 2)).ToDictionary(parts => parts[0], parts => parts[1]);
+        return EtcdCommand.Load(new FlagSet(flags.Split(' ', StringSplitOptions.RemoveEmptyEntries), variables), variables).Options;
+    }
+}
