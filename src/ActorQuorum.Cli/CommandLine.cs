@@ -31,6 +31,7 @@ internal static class CommandLine
         ("lock", LockCommand.Build),
         ("elect", ElectCommand.Build),
         ("status", StatusCommand.Build),
+        ("health", HealthCommand.Build),
         ("members", MembersCommand.Build),
         ("member", MemberCommand.Build),
         ("user", UserCommand.Build),

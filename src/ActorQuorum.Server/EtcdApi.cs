@@ -7,6 +7,7 @@ using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
+using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging;
@@ -28,7 +29,9 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly GrpcMiddleware _grpc;
     private readonly JsonGateway _gateway;
     private readonly NodePages _pages;
+    private readonly NodePages _monitoringPages;
     private readonly BrowserCheck _browsers;
+    private readonly OpenApiWarning _openWarning;
 
     /// <summary>If <paramref name="isTls"/> is null, client URLs are reported with the scheme of the current request.</summary>
     public EtcdApi(
@@ -39,17 +42,21 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var leader = new LeaderRequirement(node, time);
         Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
         _metrics = new(node, metrics, Budget);
-        _services = new(node, limits, messageLimitBytes, Budget, admin, isTls, time, log);
+        _services = new(node, limits, messageLimitBytes, Budget, admin, isTls, Calls, time, log);
         RequestServices = _services.Provider;
         _routes = _services.BuildRoutes();
         _grpc = new(
             leader, new(messageLimitBytes, Budget, time), Budget, _services.Streams, _services.Clients, Instruments, _services.Startup);
         _gateway = new(_services.Methods, leader, messageLimitBytes, Budget, _services.Streams, _services.Clients, Instruments, time);
-        _pages = new(node, _metrics.Reader, admin);
+        _pages = new(new(node, Calls), _metrics.Reader, admin);
+        _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
         _browsers = new(node, server);
+        _openWarning = new(node, time, log);
     }
 
     public MemoryBudget Budget { get; }
+
+    public CallDrain Calls { get; } = new();
 
     public ServerInstruments Instruments => _metrics.Instruments;
 
@@ -64,15 +71,60 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var route = HttpProtocol.IsHttp2(request.Protocol) ? _routes.Find(request) : null;
 
         // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
-        return route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null)
-            ? _grpc.InvokeAsync(context, route)
-            : HandleHttpAsync(context);
+        if (route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null))
+            return route.Method.Type == MethodType.Unary && !IsWaitingCall(route.Method.FullName)
+                ? HandleShortCallAsync(context, route)
+                : HandleLongCallAsync(context, route);
+        return IsLongJsonCall(request.Path.Value!) ? HandleLongCallAsync(context, route: null) : HandleShortCallAsync(context, route: null);
     }
+
+    /// <summary>Handles a request at a monitoring address, which serves only the health, version and metrics pages.</summary>
+    public async Task HandleMonitoringAsync(HttpContext context)
+    {
+        try
+        {
+            if (_browsers.Validate(context.Request) is { } refusal) await HttpReply.Failure(refusal).SendAsync(context);
+            else if (_monitoringPages.Find(context.Request.Path.Value!) is { } page) await ServePageAsync(context, page);
+            else await HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
+        }
+        catch (Exception error) when (error.IsClientDisconnect(context))
+        {
+            // The client has disconnected, so no response is needed.
+        }
+    }
+
+    /// <inheritdoc cref="OpenApiWarning.Start"/>
+    public void WarnWhileOpen(IReadOnlyList<string> addresses, string advice) => _openWarning.Start(addresses, advice);
 
     public void Dispose()
     {
         _metrics.Dispose();
         _services.Dispose();
+        _openWarning.Dispose();
+        Calls.Dispose();
+    }
+
+    /// <summary>Whether a unary method can wait without a limit.</summary>
+    private static bool IsWaitingCall(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
+
+    private bool IsLongJsonCall(string path) => JsonGateway.Owns(path) && GatewayRoutes.Find(path) is { } name
+        && _services.Methods.TryFind(name, out var method) && (method.IsStream || IsWaitingCall(name));
+
+    private Task HandleLongCallAsync(HttpContext context, GrpcRoute? route) => route is null
+        ? Calls.RunLongJsonCallAsync(context, () => HandleHttpAsync(context))
+        : Calls.RunLongGrpcCallAsync(context, route.Method.Type != MethodType.Unary, () => _grpc.InvokeAsync(context, route));
+
+    private async Task HandleShortCallAsync(HttpContext context, GrpcRoute? route)
+    {
+        Calls.BeginShortCall(context);
+        try
+        {
+            await (route is null ? HandleHttpAsync(context) : _grpc.InvokeAsync(context, route));
+        }
+        finally
+        {
+            Calls.EndShortCall();
+        }
     }
 
     private async Task HandleHttpAsync(HttpContext context)

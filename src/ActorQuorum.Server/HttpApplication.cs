@@ -9,7 +9,7 @@ namespace ActorQuorum.Server;
 /// Passes Kestrel's requests to the API. ASP.NET Core's host is not used, because it would install process-wide signal handlers and
 /// trace every request.
 /// </summary>
-internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContext>
+internal sealed class HttpApplication(EtcdApi api, RequestDelegate handle) : IHttpApplication<HttpContext>
 {
     public HttpContext CreateContext(IFeatureCollection contextFeatures)
     {
@@ -31,5 +31,5 @@ internal sealed class HttpApplication(EtcdApi api) : IHttpApplication<HttpContex
 
     public void DisposeContext(HttpContext context, Exception? exception) => ((DefaultHttpContext)context).Uninitialize();
 
-    public Task ProcessRequestAsync(HttpContext context) => api.HandleAsync(context);
+    public Task ProcessRequestAsync(HttpContext context) => handle(context);
 }

@@ -31,6 +31,7 @@ internal sealed class ServerServices : IDisposable
     // Size limits for messages on request streams. They are small because gRPC buffers each message until it is complete, without
     // charging it to the memory budget. The connection's flow-control window limits the total that is buffered.
     private const int LeaseMessageBytes = 1 << 10;
+    private const int HealthMessageBytes = 1 << 10;
     private const int WatchMessageBytes = 64 << 10;
 
     private readonly ServiceCollection _registrations = new();
@@ -40,7 +41,7 @@ internal sealed class ServerServices : IDisposable
 
     public ServerServices(
         IQuorumNode node, LimitOptions limits, int messageLimitBytes, MemoryBudget budget, AdminAddress? admin, bool? isTls,
-        TimeProvider time, ILogger log)
+        CallDrain drain, TimeProvider time, ILogger log)
     {
         Startup = new(node, time);
         var access = new CallAccess(node, time, admin, log, Startup);
@@ -59,7 +60,7 @@ internal sealed class ServerServices : IDisposable
         Add(new MaintenanceService(node, time), Maintenance.BindService);
         if (IServedNode.Of(node) is not null)
         {
-            CandidateCall CreateCall(ServerCallContext context) => new(new(node) { Caller = access.GetCaller(context) });
+            CandidateCall CreateCall(ServerCallContext context) => new(new(node) { Caller = access.GetCaller(context) }, drain);
             Add(new LockService(node, CreateCall), Etcd.Wire.V3Lock.Lock.BindService);
             Add(new ElectionService(node, memory, Clients, CreateCall), Election.BindService);
         }
@@ -68,6 +69,8 @@ internal sealed class ServerServices : IDisposable
         Add(new DebugService(node), Debug.Wire.Debug.BindService);
         Add(new OverviewService(node, access, time), Dashboard.Wire.Overview.BindService);
         Add(new SoloService(node), Solo.Wire.Solo.BindService);
+        var health = new HealthService(new(node, drain), drain, time);
+        Map(health, health);
         AddGrpc(messageLimitBytes);
     }
 
@@ -92,10 +95,16 @@ internal sealed class ServerServices : IDisposable
     private void Add<TService>(TService service, Action<ServiceBinderBase, TService> bind)
         where TService : class
     {
-        _registrations.AddSingleton(service);
-        _registrations.AddSingleton<IServiceMethodProvider<TService>>(new ServiceMethods<TService>(service, bind, _interceptor));
-        _endpoints.Add(static endpoints => endpoints.MapGrpcService<TService>());
+        Map(service, new ServiceMethods<TService>(service, bind, _interceptor));
         bind(Methods, service);
+    }
+
+    private void Map<TService>(TService service, IServiceMethodProvider<TService> methods)
+        where TService : class
+    {
+        _registrations.AddSingleton(service);
+        _registrations.AddSingleton(methods);
+        _endpoints.Add(static endpoints => endpoints.MapGrpcService<TService>());
     }
 
     private void AddGrpc(int messageLimitBytes)
@@ -105,6 +114,7 @@ internal sealed class ServerServices : IDisposable
         _registrations.AddSingleton(typeof(ILogger<>), typeof(NullLogger<>));
         _registrations.AddGrpc(options => (options.MaxReceiveMessageSize, options.IgnoreUnknownServices) = (messageLimitBytes, true))
             .AddServiceOptions<LeaseService>(options => options.MaxReceiveMessageSize = LeaseMessageBytes)
+            .AddServiceOptions<HealthService>(options => options.MaxReceiveMessageSize = HealthMessageBytes)
             .AddServiceOptions<WatchService>(options => options.MaxReceiveMessageSize = WatchMessageBytes);
 
         // Remove gRPC's default method provider, which would register all methods again without the interceptor.

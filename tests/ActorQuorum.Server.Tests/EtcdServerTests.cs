@@ -20,7 +20,7 @@ public sealed class EtcdServerTests
         var error = await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), rig.Server.Address));
         error.Message.ShouldBe(
             $"The client address {rig.Server.Address} is in use: another program is listening on it. "
-            + "Stop it, or configure a different client address.");
+            + "Stop it, or change cluster.members.NAME.client.");
     }
 
     [Fact]

@@ -1,7 +1,9 @@
+using System.Net.Sockets;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.Clusters;
 
@@ -10,6 +12,8 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
 {
     // How long to wait for a node to exit before killing it. Two seconds are normally enough, but not on a busy machine.
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
 
     private readonly MergedLog _log = new();
     private readonly Lock _lock = new();
@@ -26,12 +30,14 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
             PortPlan.CheckFree(member.PeerAddress, $"peers of {member.Name}");
         }
 
+        var service = new ServiceManager();
         using var stop = new StopRequests(belongsToCluster: false);
         PrintHint();
         foreach (var member in members)
             Start(member.Name);
         using var listening = new CancellationTokenSource();
         _ = ListenAsync(listening.Token);
+        if (service.IsListening) _ = ReportReadyAsync(service, listening.Token);
 
         var allExited = AllExitedAsync();
         if (await Task.WhenAny(stop.Requested, allExited) == allExited)
@@ -40,10 +46,34 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
             throw new CommandFailedException(ExitCode.Failed, "all nodes have exited.");
         }
 
+        service.ReportStopping();
         _log.WriteOwnMessage("INF", "stopping all nodes");
         await listening.CancelAsync();
         await StopAsync(allExited);
         return ExitCode.Ok;
+    }
+
+    /// <summary>Waits until all nodes accept connections. The service manager limits this time.</summary>
+    private async Task ReportReadyAsync(ServiceManager service, CancellationToken cancellationToken)
+    {
+        foreach (var address in members.Select(member => HostAndPort.Parse(member.ClientAddress)))
+        {
+            while (true)
+            {
+                try
+                {
+                    using var client = new TcpClient();
+                    await client.ConnectAsync(address.Host, address.Port, cancellationToken);
+                    break;
+                }
+                catch (SocketException)
+                {
+                    await Task.Delay(ConnectPause, cancellationToken);
+                }
+            }
+        }
+
+        service.ReportReady();
     }
 
     private async Task StopAsync(Task allExited)

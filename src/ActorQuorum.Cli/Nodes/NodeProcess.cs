@@ -7,8 +7,6 @@ namespace ActorQuorum.Cli.Nodes;
 /// <summary>Starts and stops a node together with its client-facing server.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
-    // The process must exit within two seconds of a stop request, so the sum of these timeouts must stay below that.
-    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(600);
 
     private readonly QuorumNode _node;
@@ -33,7 +31,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         CancellationToken cancellationToken)
     {
         // A joining node can become a voter before its server starts. If it then exited, a cluster of two would lose its quorum.
-        if (options.Join is not null) await EtcdServer.CheckAsync(options);
+        if (options.Join is not null) await EtcdServer.CheckAsync(options, loggers, cancellationToken);
         var self = options.Members.Single(member => member.Name == options.Name);
         var node = await startNode(cancellationToken);
         try
@@ -43,6 +41,10 @@ internal sealed class NodeProcess : IAsyncDisposable
             logger.LogInformation(
                 "serving clients at {Client}{Tls}, peers at {Peer}",
                 self.ClientAddress, options.Server.Tls is null ? "" : " with TLS", self.PeerAddress);
+            if (options.Server.ListenAddresses.Count > 0)
+                logger.LogInformation("listening for clients on {Addresses}", string.Join(", ", server.Addresses));
+            if (server.MonitoringAddresses.Count > 0)
+                logger.LogInformation("serving health checks and metrics at {Addresses}", string.Join(", ", server.MonitoringAddresses));
             if (server.AdminAddress is { } admin) logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
             return new NodeProcess(node, server, logger);
         }
@@ -54,15 +56,15 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the node without removing it from the cluster. Waits up to <see cref="StopTimeout"/>, or longer if a role script is
-    /// still running.
+    /// Stops the node without removing it from the cluster. After the drain, it waits up to <see cref="StopTimeout"/>, or longer if a
+    /// role script is still running.
     /// </summary>
-    /// <param name="request">Whether to hand over leadership first.</param>
+    /// <param name="request">Whether to drain the requests and hand over leadership first.</param>
     /// <param name="requestedAgain">Completes on a second stop request, such as another Ctrl-C, which cuts the wait short.</param>
     public async Task StopAsync(StopRequest request, Task requestedAgain)
     {
-        if (request == StopRequest.HandOver)
-            await HandOverAsync();
+        if (request != StopRequest.Immediate)
+            await DrainAsync(requestedAgain);
 
         if (await TryStopAsync(requestedAgain))
             _logger.LogInformation("stopped");
@@ -99,17 +101,20 @@ internal sealed class NodeProcess : IAsyncDisposable
         return true;
     }
 
-    private async Task HandOverAsync()
+    /// <summary>The hand-over comes last, because another stopping member can make this node the leader while it drains.</summary>
+    private async Task DrainAsync(Task requestedAgain)
     {
         _logger.LogInformation("shutdown requested");
-        try
+        using var cancellation = new CancellationTokenSource();
+        var drained = DrainBothAsync(cancellation.Token);
+        await Task.WhenAny(drained, requestedAgain);
+        await cancellation.CancelAsync();
+        await drained;
+
+        async Task DrainBothAsync(CancellationToken cancellationToken)
         {
-            if (!await _node.HandOverAsync(HandOverTimeout).WaitAsync(HandOverTimeout))
-                _logger.LogWarning("no follower could take over within {Timeout}. The others will elect a leader", HandOverTimeout);
-        }
-        catch (Exception e) when (e is TimeoutException or QuorumException)
-        {
-            _logger.LogWarning("could not hand over the leadership. The others will elect a leader. {Reason}", e.Message);
+            await _server.DrainAsync(cancellationToken);
+            await _node.DrainAsync(cancellationToken);
         }
     }
 }

@@ -12,6 +12,7 @@ internal static class NodeRun
     /// <returns>The exit code of the process.</returns>
     public static async Task<int> RunAsync(NodeOptions options, bool debug, bool follow)
     {
+        var service = new ServiceManager();
         using var stop = new StopRequests(follow);
         using var log = NodeLog.Create(options, debug);
         using var loggers = new SerilogLoggerFactory(log);
@@ -39,7 +40,10 @@ internal static class NodeRun
             throw new CommandFailedException(ExitCode.Failed, e.Message, e);
         }
 
-        if (await Task.WhenAny(stop.Requested, process.Completion) == stop.Requested)
+        service.ReportReady();
+        var first = await Task.WhenAny(stop.Requested, process.Completion);
+        service.ReportStopping();
+        if (first == stop.Requested)
         {
             await process.StopAsync(await stop.Requested, stop.RequestedAgain);
             return process.Completion.IsFaulted ? await PrintStopReasonAsync(process) : ExitCode.Ok;

@@ -4,7 +4,11 @@ namespace ActorQuorum.Cli.Nodes;
 
 internal enum StopRequest
 {
+    /// <summary>The whole local cluster is stopping.</summary>
     Immediate,
+
+    /// <summary>Ctrl-C, SIGTERM or SIGHUP. A Raft node hands over leadership, and a constant-election node stops immediately.</summary>
+    Signal,
 
     /// <summary>
     /// Requested with <c>q</c>. Before it stops, a Raft node hands over leadership, and a constant-election node notifies its peers.
@@ -66,7 +70,7 @@ internal sealed class StopRequests : IDisposable
 
     private void Request()
     {
-        if (!_requested.TrySetResult(StopRequest.Immediate))
+        if (!_requested.TrySetResult(StopRequest.Signal))
             _requestedAgain.TrySetResult();
     }
 

@@ -22,6 +22,7 @@ internal sealed class VotingProcess
     /// <summary>Runs a node until it is asked to stop or stops by itself. Returns the exit code.</summary>
     public static async Task<int> RunAsync(VotingNodeOptions options, LoggingOptions logging, bool debug, bool belongsToCluster = false)
     {
+        var service = new ServiceManager();
         using var stop = new StopRequests(belongsToCluster, readsKeyPresses: !belongsToCluster);
         VotingNode? node = null;
         using var log = NodeLog.Create(logging, () => node?.Status.Name ?? options.Name ?? "--", debug);
@@ -52,14 +53,17 @@ internal sealed class VotingProcess
             throw new CommandFailedException(ExitCode.Failed, e.Message, e);
         }
 
-        return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop);
+        return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);
     }
 
-    private async Task<int> ServeAsync(StopRequests stop)
+    private async Task<int> ServeAsync(StopRequests stop, ServiceManager service)
     {
         var name = _node.Status.Name;
         _logger.LogInformation("{Node} is running. Press q to leave gracefully, or Ctrl-C to stop immediately", name);
-        if (await Task.WhenAny(stop.Requested, _node.Completion) != stop.Requested)
+        service.ReportReady();
+        var first = await Task.WhenAny(stop.Requested, _node.Completion);
+        service.ReportStopping();
+        if (first != stop.Requested)
         {
             await WaitForStopAsync(_node.StopAsync(), stop.Requested);
             return await PrintStopReasonAsync();

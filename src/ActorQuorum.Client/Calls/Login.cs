@@ -106,11 +106,14 @@ internal sealed class LoginHandler(Login login, HttpMessageHandler inner) : Dele
 {
     private static readonly string s_loginPath = EtcdMethods.Authenticate.FullName;
 
+    // A health check needs no login, and must work on a node that cannot log anyone in.
+    private const string HealthPath = "/grpc.health.v1.Health/Check";
+
     public CallInvoker Calls { get; set; } = null!;
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        if (request.RequestUri!.AbsolutePath != s_loginPath
+        if (request.RequestUri!.AbsolutePath is not HealthPath and var path && path != s_loginPath
             && await login.GetTokenAsync(Calls, cancellationToken).ConfigureAwait(false) is { } token)
             request.Headers.TryAddWithoutValidation("authorization", token);
         return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);

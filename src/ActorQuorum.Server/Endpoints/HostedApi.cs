@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Configuration;
 using ActorQuorum.GenericHost;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Etcd.Wire;
@@ -10,6 +11,7 @@ using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Solo.Wire;
 using Google.Protobuf.Reflection;
+using Grpc.Health.V1;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http;
@@ -28,17 +30,15 @@ internal sealed class HostedApi : IDisposable
     private static readonly FileDescriptor[] s_services =
     [
         ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, DebugReflection.Descriptor,
-        SoloReflection.Descriptor, OverviewReflection.Descriptor, WriteServiceReflection.Descriptor,
+        SoloReflection.Descriptor, OverviewReflection.Descriptor, WriteServiceReflection.Descriptor, HealthReflection.Descriptor,
     ];
-
-    // How long calls in progress may continue at shutdown. Without this limit, Kestrel would wait much longer for open watches.
-    private static readonly TimeSpan s_drainTime = TimeSpan.FromMilliseconds(300);
 
     private readonly IServiceProvider _services;
     private readonly NodeOptions _options;
     private readonly ILogger _log;
     private readonly Lazy<EtcdApi> _api;
-    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _abort = new();
+    private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // One instance per node, shared if the host maps both the API and the web page.
     private static readonly ConditionalWeakTable<QuorumStart, HostedApi> s_apis = [];
@@ -46,15 +46,18 @@ internal sealed class HostedApi : IDisposable
     /// <summary>The API itself is created once the host has started, or on the first request if that comes earlier.</summary>
     private HostedApi(IServiceProvider hostServices, NodeOptions options)
     {
-        RejectStandaloneSettings(options.Server);
+        var hasOwnServer = hostServices.GetService<HostedServer>() is not null;
+        RejectStandaloneSettings(options.Server, hasOwnServer);
         AcceptUrlsAsAuthority(hostServices);
         _services = hostServices;
-        _options = options;
+
+        // The node's own server exports the metrics, if there is one.
+        _options = hasOwnServer ? options with { Metrics = new() } : options;
         _log = hostServices.GetRequiredService<ILoggerFactory>().CreateLogger<EtcdServer>();
         _api = new(Create);
         var lifetime = hostServices.GetRequiredService<IHostApplicationLifetime>();
-        lifetime.ApplicationStarted.Register(OnStarted);
-        lifetime.ApplicationStopping.Register(() => _stopping.CancelAfter(s_drainTime));
+        lifetime.ApplicationStarted.Register(() => OnStarted(hasOwnServer));
+        lifetime.ApplicationStopping.Register(() => _ = DrainAsync());
         lifetime.ApplicationStopped.Register(Dispose);
     }
 
@@ -106,7 +109,7 @@ internal sealed class HostedApi : IDisposable
         // Disable Kestrel's body size limit, which would apply to a whole watch stream. The API limits each message instead.
         if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } body) body.MaxRequestBodySize = null;
         var (endpoint, services) = (context.GetEndpoint(), context.Features.Get<IServiceProvidersFeature>());
-        using var abortRegistration = _stopping.Token.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
+        using var abortRegistration = _abort.Token.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
         try
         {
             // The API has its own services and its own routes.
@@ -128,16 +131,20 @@ internal sealed class HostedApi : IDisposable
     public void Dispose()
     {
         if (_api.IsValueCreated) _api.Value.Dispose();
-        _stopping.Dispose();
+        _stopped.TrySetResult();
     }
 
-    private static void RejectStandaloneSettings(ServerOptions server)
+    private static void RejectStandaloneSettings(ServerOptions server, bool hasOwnServer)
     {
-        var setting = server.Tls is not null ? "server.tls" : server.AdminAddress is not null ? "server.admin-address" : null;
+        var setting = server.Tls is not null ? "server.tls"
+            : server.AdminAddress is not null ? "server.admin-address"
+            : server.ListenAddresses.Count > 0 && !hasOwnServer ? "server.listen"
+            : server.MonitoringAddresses.Count > 0 && !hasOwnServer ? "server.monitoring-listen"
+            : null;
         if (setting is null) return;
         throw new InvalidOperationException(
             $"{setting} cannot be used with MapActorQuorum, because the application's own Kestrel accepts the connections. "
-            + "Remove it from the node's settings, and configure Kestrel instead.");
+            + "Remove it from the node's settings and configure Kestrel, or use only AddActorQuorumServer.");
     }
 
     /// <summary>For some commands, etcdctl 3.4 sends a URL instead of host:port.</summary>
@@ -152,14 +159,33 @@ internal sealed class HostedApi : IDisposable
         _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
         admin: null, isTls: null, TimeProvider.System, _log);
 
-    private void OnStarted()
+    /// <summary>Limits how long Kestrel waits for this API's calls. It would otherwise wait for open watches until its timeout.</summary>
+    private async Task DrainAsync()
+    {
+        if (_api.IsValueCreated && _api.Value.Calls is var calls)
+        {
+            var wait = new DrainWait(_services.GetRequiredService<IQuorumNode>(), CallDrain.Timeout, CancellationToken.None);
+            calls.EndLongCalls();
+            await calls.WaitAsync(wait, _stopped.Task);
+            if (!calls.IsDrained) await Task.WhenAny(_stopped.Task, Task.Delay(CallDrain.SendTime));
+        }
+
+        await _abort.CancelAsync();
+        await _stopped.Task;
+        _abort.Dispose();
+    }
+
+    private void OnStarted(bool hasOwnServer)
     {
         // Create the API now, so that metrics are exported even if no request ever arrives.
-        _ = _api.Value;
+        var api = _api.Value;
         var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.ClientAddress ?? "";
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
+        api.WarnWhileOpen(
+            OpenEndpoints.FindAddresses(_services, addresses),
+            "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/guides/embed-a-node.md)");
         var port = client[(client.LastIndexOf(':') + 1)..];
-        if (client.Length > 0 && addresses.Count > 0
+        if (!hasOwnServer && client.Length > 0 && addresses.Count > 0
             && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))
         {
             _log.LogInformation(

@@ -14,38 +14,42 @@ public static class QuorumEndpointRouteBuilderExtensions
     /// <c>/livez</c>, <c>/readyz</c>, <c>/version</c> and <c>/metrics</c>. If the application maps one of these five paths itself,
     /// its endpoint takes precedence.
     /// </summary>
-    /// <remarks>Without TLS, gRPC requires an HTTP/2-only Kestrel endpoint (docs/guides/embed-a-node.md).</remarks>
+    /// <remarks>
+    /// The API is served on all of the application's ports, and can change and delete keys. Add <c>RequireAuthorization</c>, or use
+    /// <c>AddActorQuorumServer</c> instead. Without TLS, gRPC requires an HTTP/2-only Kestrel endpoint (docs/guides/embed-a-node.md).
+    /// </remarks>
     /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
-    /// <returns>A builder for adding conventions, such as <c>RequireHost</c>, to all these endpoints.</returns>
+    /// <returns>A builder for adding conventions, such as <c>RequireAuthorization</c>, to all these endpoints.</returns>
     /// <exception cref="InvalidOperationException">
-    /// No node is registered, or it has a setting that needs a standalone server: <c>server.tls</c> or <c>server.admin-address</c>.
+    /// No node is registered, or it has a setting that needs the node's own server, such as <c>server.tls</c>.
     /// </exception>
     public static IEndpointConventionBuilder MapActorQuorum(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
         var group = endpoints.MapGroup("");
-        foreach (var path in HostedApi.ApiPaths) group.Map(path, api.HandleAsync);
+        foreach (var path in HostedApi.ApiPaths) group.Map(path, api.HandleAsync).WithMetadata(OpenEndpoints.Marker);
         foreach (var path in HostedApi.PagePaths) group.Map(path, api.HandleAsync).WithOrder(PageOrder);
         return group;
     }
 
     /// <summary>Serves the cluster's web page from the node that <c>AddActorQuorum</c> registered.</summary>
     /// <remarks>
-    /// The JSON API that the page needs is served under the same path, so <see cref="MapActorQuorum"/> is not required. The usual
-    /// access rules for users and administrative calls apply (docs/reference/web-page.md).
+    /// The JSON API that the page needs is served under the same path, so <see cref="MapActorQuorum"/> is not required. That API can
+    /// change and delete keys, so add <c>RequireAuthorization</c> (docs/reference/web-page.md).
     /// </remarks>
     /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
     /// <param name="path">The path of the page, for example <c>/quorum</c>.</param>
     /// <returns>A builder for adding conventions, such as <c>RequireAuthorization</c>, to the page.</returns>
     /// <exception cref="InvalidOperationException">
-    /// No node is registered, or it has a setting that needs a standalone server: <c>server.tls</c> or <c>server.admin-address</c>.
+    /// No node is registered, or it has a setting that needs the node's own server, such as <c>server.tls</c>.
     /// </exception>
     public static IEndpointConventionBuilder MapActorQuorumDashboard(this IEndpointRouteBuilder endpoints, string path = "/quorum")
     {
         ArgumentNullException.ThrowIfNull(endpoints);
         ArgumentNullException.ThrowIfNull(path);
         var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
-        return endpoints.Map(path.TrimEnd('/') + "/{**path}", context => api.HandleAsync(context, context.GetRouteValue("path") as string));
+        return endpoints.Map(path.TrimEnd('/') + "/{**path}", context => api.HandleAsync(context, context.GetRouteValue("path") as string))
+            .WithMetadata(OpenEndpoints.Marker);
     }
 }

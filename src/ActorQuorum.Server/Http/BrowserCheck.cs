@@ -15,7 +15,11 @@ internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
 
     private readonly HashSet<string> _allowed = new(server.AllowedHosts, StringComparer.OrdinalIgnoreCase);
     private readonly string[] _ownNames =
-        ["localhost", Environment.MachineName, Dns.GetHostName(), new HostString(server.AdminAddress ?? "").Host];
+    [
+        "localhost", Environment.MachineName, Dns.GetHostName(),
+        .. server.ListenAddresses.Concat(server.MonitoringAddresses).Append(server.AdminAddress ?? "")
+            .Select(address => new HostString(address).Host),
+    ];
 
     /// <summary>Returns the error for a refused request, or null.</summary>
     public Status? Validate(HttpRequest request)

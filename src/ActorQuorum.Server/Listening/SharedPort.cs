@@ -19,9 +19,9 @@ internal sealed class SharedPort(
     TimeSpan firstLineTimeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
-    // Slots beyond maxConnections. The client and admin listeners each hold one while they wait to accept a connection. The third
-    // lets a new connection be accepted so that it can evict a silent one.
-    private const int SpareSlots = 3;
+    // Slots beyond maxConnections, which let a new connection be accepted so that it can evict a silent one. Each listener adds
+    // another slot, which it holds while it waits for a connection.
+    private const int SpareSlots = 1;
 
     private static readonly TimeSpan s_outOfMemoryDelay = TimeSpan.FromMilliseconds(100);
 
@@ -30,6 +30,8 @@ internal sealed class SharedPort(
     private readonly SilentConnections _silent = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _slots = new(maxConnections + SpareSlots);
+    private readonly List<IConnectionListener> _listeners = [];
+    private volatile bool _isDraining;
     private int _connections;
 
     public int Connections => Volatile.Read(ref _connections);
@@ -46,6 +48,8 @@ internal sealed class SharedPort(
 
         LastBindAddress = endpoint;
         var listener = await sockets.BindAsync(endpoint, cancellationToken);
+        _listeners.Add(listener);
+        _slots.Release();
         var acceptLoop = AcceptLoopAsync(listener);
         return new ChannelConnectionListener(listener.EndPoint, _http2, UnbindAsync, listener.DisposeAsync);
 
@@ -55,6 +59,13 @@ internal sealed class SharedPort(
             await listener.UnbindAsync(CancellationToken.None);
             await acceptLoop;
         }
+    }
+
+    /// <summary>Closes the listening sockets. Connections that were accepted are still served.</summary>
+    public async Task StopAcceptingAsync()
+    {
+        _isDraining = true;
+        foreach (var listener in _listeners) await listener.UnbindAsync();
     }
 
     public void Dispose()
@@ -83,6 +94,7 @@ internal sealed class SharedPort(
             failure = _stopping.IsCancellationRequested ? null : e;
         }
 
+        if (_isDraining) return;
         _http1.Writer.TryComplete(failure);
         _http2.Writer.TryComplete(failure);
     }
@@ -118,7 +130,9 @@ internal sealed class SharedPort(
             if (TryAdmit(connection) && await OpenAsync(connection) is (var opened, var isHttp2))
             {
                 connection = opened;
-                isAccepted = isHttp2 ? _http2.Writer.TryWrite(new GracefulConnection(opened)) : _http1.Writer.TryWrite(opened);
+                isAccepted = isHttp2
+                    ? _http2.Writer.TryWrite(new GracefulConnection(opened, () => _isDraining))
+                    : _http1.Writer.TryWrite(opened);
             }
         }
         finally

@@ -1,5 +1,6 @@
 using ActorQuorum.Locks;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Http;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
@@ -7,7 +8,7 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>One call to the Lock or Election service, made with the permissions of the calling user.</summary>
-internal sealed class CandidateCall(QuorumStore store)
+internal sealed class CandidateCall(QuorumStore store, CallDrain drain)
 {
     // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
     private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
@@ -24,8 +25,9 @@ internal sealed class CandidateCall(QuorumStore store)
         _queue.JoinAsync(name, Candidate.CreateKey(name, lease), lease, value, cancellationToken);
 
     /// <summary>
-    /// Waits until the client is first in the queue. If the wait fails, the client's key is deleted. If its lease expires, the call
-    /// fails with the status <paramref name="expired"/>.
+    /// Waits until the client is first in the queue. If its lease expires, the call fails with the status
+    /// <paramref name="expired"/>. If the wait fails, the client's key is deleted, unless the server is stopping. The client then keeps
+    /// its place when it retries on another member.
     /// </summary>
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedCandidate joined, Status expired, CancellationToken cancellationToken)
@@ -34,7 +36,7 @@ internal sealed class CandidateCall(QuorumStore store)
         {
             return await _queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
         }
-        catch
+        catch when (!drain.IsEndingLongCalls)
         {
             await LeaveAsync(joined.Candidate);
             throw;

@@ -6,6 +6,9 @@ namespace ActorQuorum.GenericHost;
 /// <summary>The health check logic shared by the hosting integrations.</summary>
 internal static class NodeHealth
 {
+    /// <summary>How the description of a follower begins.</summary>
+    public const string FollowerPrefix = "The leader is ";
+
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Checks that the node can reach a leader and has caught up with the log.</summary>
@@ -19,7 +22,7 @@ internal static class NodeHealth
             // The key is irrelevant: a linearizable read succeeds only if there is a leader and this node has caught up.
             await node.Store.GetAsync("health", Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
             if (node.Status.GetProblem() is { } problem) return new(failureStatus, problem);
-            return HealthCheckResult.Healthy(node.IsLeader ? "This node is the leader." : $"The leader is {node.Leader?.Name}.");
+            return HealthCheckResult.Healthy(node.IsLeader ? "This node is the leader." : $"{FollowerPrefix}{node.Leader?.Name}.");
         }
         catch (QuorumException error)
         {
@@ -35,5 +38,5 @@ internal static class NodeHealth
 
     public static HealthCheckResult CheckLeader(QuorumNode node, HealthStatus failureStatus) =>
         node.IsLeader ? HealthCheckResult.Healthy("This node is the leader.")
-        : new(failureStatus, node.Leader is { } leader ? $"The leader is {leader.Name}." : "There is no leader.");
+        : new(failureStatus, node.Leader is { } leader ? $"{FollowerPrefix}{leader.Name}." : "There is no leader.");
 }

@@ -28,6 +28,10 @@ public static class QuorumHealthChecksBuilderExtensions
     /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddActorQuorumLeader(
         this IHealthChecksBuilder builder, string name = "actorquorum-leader", HealthStatus? failureStatus = null,
-        IEnumerable<string>? tags = null) =>
-        builder.AddCheck<LeaderHealthCheck>(name, failureStatus, tags ?? ["leader"]);
+        IEnumerable<string>? tags = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        FollowerProbeLogger.AddTo(builder.Services);
+        return builder.AddCheck<LeaderHealthCheck>(name, failureStatus, tags ?? ["leader"]);
+    }
 }

@@ -5,31 +5,37 @@ namespace ActorQuorum.GenericHost;
 
 /// <summary>
 /// Runs a node in a generic host. The node is already running when this service is created. When the host stops, the node hands over its
-/// leadership and stops.
+/// leadership, finishes its requests and stops.
 /// </summary>
 internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services) : IHostedService
 {
-    private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
+    private const int FailureExitCode = 1;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if (builder.StopsHostOnFailure) _ = StopHostOnFailureAsync();
+        _ = WatchForFailureAsync();
         return Task.CompletedTask;
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await ((Task)node.HandOverAsync(s_handOverTimeout))
-            .WaitAsync(cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await node.DrainAsync(cancellationToken).ConfigureAwait(false);
 
         // A hung disk prevents the node from stopping, but must not block the host's shutdown.
         await node.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        SetExitCode();
     }
 
-    private async Task StopHostOnFailureAsync()
+    private async Task WatchForFailureAsync()
     {
         await node.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (node.Completion.IsFaulted) services.GetService<IHostApplicationLifetime>()?.StopApplication();
+        SetExitCode();
+        if (node.Completion.IsFaulted && builder.StopsHostOnFailure) services.GetService<IHostApplicationLifetime>()?.StopApplication();
+    }
+
+    /// <summary>Supervisors restart a program only if its exit code reports a failure.</summary>
+    private void SetExitCode()
+    {
+        if (node.Completion.IsFaulted && Environment.ExitCode == 0) Environment.ExitCode = FailureExitCode;
     }
 }

@@ -76,7 +76,14 @@ case $page in
     eventually curl 127.0.0.1:5000/leader
     run /ready Healthy
     run /v3/kv/range aGVsbG8=
-    start csharp-7 akka Leader ;;
+    delete_all() { curl -s -o /dev/null -w '%{http_code}' -H 'Host: 127.0.0.1:2391' "$1" -d '{"key":"AA==","range_end":"AA=="}' || true; }
+    [ "$(delete_all 127.0.0.1:5000/v3/kv/deleterange)" = 404 ] || fail 'the web port serves the API'
+    stop app
+    HOME=$PWD start csharp-7 app 'Application started'
+    for path in v3 quorum/v3; do
+      [[ $(delete_all 127.0.0.1:5000/$path/kv/deleterange) == @(302|401) ]] || fail "/$path needs no authorization"
+    done
+    start csharp-8 akka Leader ;;
   docs/guides/form-an-akka-cluster.md)
     start csharp-1 app 'this process is a member'
     stop app

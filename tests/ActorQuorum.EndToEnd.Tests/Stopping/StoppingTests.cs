@@ -6,23 +6,26 @@ namespace ActorQuorum.EndToEnd.Tests.Stopping;
 [Trait("Row", "QC-7")]
 public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
-    // A node should stop within two seconds. The extra time allows for busy machines.
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(6);
     private const int Attempts = 3;
 
     private readonly RealCluster _cluster = three.Cluster;
 
-    [Fact]
-    public async Task Typing_q_hands_over_leadership_and_exits()
+    [SkippableTheory]
+    [InlineData(null)]
+    [InlineData(Signals.Interrupt)]
+    [InlineData(Signals.Terminate)]
+    public async Task Typing_q_or_a_signal_hands_over_leadership_and_exits(int? signal)
     {
+        Skip.If(signal is not null && OperatingSystem.IsWindows(), "Windows has no such signals.");
         for (var attempt = 1; ; attempt++)
         {
             var leader = await _cluster.LeaderAsync();
             var process = leader.Process!;
 
-            process.Type("q");
+            if (signal is null) process.Type("q");
+            else Signals.Send(process.Id, signal.Value);
 
-            (await process.WaitForExitAsync(StopTimeout)).ShouldBe(0);
+            (await process.WaitForExitAsync()).ShouldBe(0);
             var next = await _cluster.LeaderAsync();
             leader.Start();
             await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
@@ -32,22 +35,6 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             await next.Process!.WaitForOutputAsync($"{leader.Name} is handing over");
             return;
         }
-    }
-
-    [SkippableTheory]
-    [InlineData(Signals.Interrupt)]
-    [InlineData(Signals.Terminate)]
-    public async Task A_signal_stops_the_process_immediately(int signal)
-    {
-        Skip.If(OperatingSystem.IsWindows(), "Windows has no such signals.");
-        var leader = await _cluster.LeaderAsync();
-
-        Signals.Send(leader.Process!.Id, signal);
-
-        (await leader.Process.WaitForExitAsync(StopTimeout)).ShouldBe(0);
-        await _cluster.LeaderAsync();
-        leader.Start();
-        await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
     }
 
     [Fact]

@@ -3,8 +3,10 @@ using System.Net;
 using System.Text.Json;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
+using Grpc.Health.V1;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
@@ -30,6 +32,7 @@ public sealed class MapActorQuorumTests
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
         (await program.Grpc.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
         (await program.Grpc.CallAsync("/actorquorum.v1.Writes/OpenSession", new OpenSessionRequest())).Code.ShouldBe(0);
+        (await program.Grpc.CallAsync(HealthServiceTests.Check, new HealthCheckRequest())).Code.ShouldBe(0);
         var range = await program.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""");
         (range.Status, range.Body.Contains("\"value\":\"dg==\"", StringComparison.Ordinal)).ShouldBe((200, true), range.Body);
         (await program.Json.GetAsync("/version")).Body.ShouldContain("etcdserver");

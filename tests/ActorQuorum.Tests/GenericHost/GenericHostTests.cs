@@ -52,6 +52,8 @@ public sealed class GenericHostTests
             if (stopsHost) await Eventually.ShouldBeAsync(() => lifetime.ApplicationStopping.IsCancellationRequested, "the host stops");
             else lifetime.ApplicationStopping.IsCancellationRequested.ShouldBeFalse();
             await host.StopAsync().InTime();
+            Environment.ExitCode.ShouldBe(1);
+            Environment.ExitCode = 0;
         }
     }
 

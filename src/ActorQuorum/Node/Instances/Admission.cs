@@ -6,6 +6,8 @@ internal sealed class Admission(int maxRequests, long maxBytes)
     private int _requests;
     private long _bytes;
 
+    public bool IsIdle => Volatile.Read(ref _requests) == 0;
+
     /// <summary>Returns a permit to dispose when the request completes, or null if a limit has been reached.</summary>
     public Permit? TryEnter(int sizeBytes, out string? why)
     {

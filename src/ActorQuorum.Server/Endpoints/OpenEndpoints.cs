@@ -1,0 +1,35 @@
+using System.Net;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace ActorQuorum.Server.Endpoints;
+
+/// <summary>Finds out whether an application serves the API to other machines without authorization.</summary>
+internal static class OpenEndpoints
+{
+    /// <summary>The metadata of the endpoints that can change keys.</summary>
+    public static object Marker { get; } = new();
+
+    /// <summary>Returns the listening addresses beyond loopback, or none if all marked endpoints require authorization.</summary>
+    /// <remarks><c>RequireHost</c> does not count, because the client chooses the <c>Host</c> header.</remarks>
+    public static IReadOnlyList<string> FindAddresses(IServiceProvider services, IEnumerable<string> listening)
+    {
+        string[] remote = [.. listening.Where(address => !IsLocal(BindingAddress.Parse(address)))];
+        if (remote.Length == 0) return [];
+        var hasFallback = services.GetService<IOptions<AuthorizationOptions>>()?.Value.FallbackPolicy is not null;
+        var endpoints = services.GetService<EndpointDataSource>()?.Endpoints ?? [];
+        return endpoints.Any(endpoint => endpoint.Metadata.Contains(Marker) && IsOpen(endpoint.Metadata, hasFallback)) ? remote : [];
+    }
+
+    private static bool IsOpen(EndpointMetadataCollection metadata, bool hasFallback) =>
+        metadata.GetMetadata<IAllowAnonymous>() is not null
+        || !(hasFallback || metadata.Any(item => item is IAuthorizeData or AuthorizationPolicy or IAuthorizationRequirementData));
+
+    private static bool IsLocal(BindingAddress address) =>
+        address.IsUnixPipe || address.IsNamedPipe || address.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || address.Host.EndsWith(".localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(address.Host, out var ip) && IPAddress.IsLoopback(ip));
+}

@@ -1,0 +1,112 @@
+using System.Diagnostics;
+using System.Globalization;
+using ActorQuorum.Node;
+using ActorQuorum.Server.Errors;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>
+/// Tracks the calls in progress for a graceful stop. Short calls may finish. Long calls, such as watches and waits for a lock, are ended
+/// with a status that makes clients retry on another member.
+/// </summary>
+internal sealed class CallDrain : IDisposable
+{
+    /// <summary>How long short calls may continue.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>How long clients get to read the last responses before their connections are aborted.</summary>
+    public static readonly TimeSpan SendTime = TimeSpan.FromMilliseconds(300);
+
+    private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationToken _endingToken;
+    private volatile bool _closesConnections;
+    private int _shortCalls;
+
+    public CallDrain() => _endingToken = _ending.Token;
+
+    /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
+    public Task Begun => _begun.Task;
+
+    /// <summary>Whether all short calls have finished, and their clients have had time to read the responses.</summary>
+    public bool IsDrained { get; private set; }
+
+    public bool IsEndingLongCalls => _endingToken.IsCancellationRequested;
+
+    public void Begin() => _begun.TrySetResult();
+
+    /// <summary>From now on, each call asks its client to close the connection afterwards.</summary>
+    public void CloseConnections() => _closesConnections = true;
+
+    public void EndLongCalls()
+    {
+        Begin();
+        _ending.Cancel();
+    }
+
+    /// <summary>Waits until no short call has run for <see cref="SendTime"/>, or until <paramref name="closed"/> completes.</summary>
+    public async Task WaitAsync(DrainWait wait, Task closed)
+    {
+        var busyAt = Stopwatch.GetTimestamp();
+        IsDrained = await wait.UntilAsync(() =>
+        {
+            if (Volatile.Read(ref _shortCalls) > 0) busyAt = Stopwatch.GetTimestamp();
+            return closed.IsCompleted || Stopwatch.GetElapsedTime(busyAt) > SendTime;
+        });
+    }
+
+    /// <summary>Call <see cref="EndShortCall"/> when the response is complete.</summary>
+    public void BeginShortCall(HttpContext context)
+    {
+        if (_closesConnections) context.Connection.RequestClose();
+        Interlocked.Increment(ref _shortCalls);
+    }
+
+    public void EndShortCall() => Interlocked.Decrement(ref _shortCalls);
+
+    public async Task RunLongGrpcCallAsync(HttpContext context, bool isStream, Func<Task> call)
+    {
+        var aborted = context.RequestAborted;
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(aborted, _endingToken);
+        context.RequestAborted = cancellation.Token;
+        try
+        {
+            await call();
+        }
+        finally
+        {
+            context.RequestAborted = aborted;
+        }
+
+        if (IsEndingLongCalls && !aborted.IsCancellationRequested) ReportStop(context, isStream);
+    }
+
+    /// <summary>Aborts the call at the stop, because the gateway's clients expect a broken connection from a member that is gone.</summary>
+    public async Task RunLongJsonCallAsync(HttpContext context, Func<Task> call)
+    {
+        using var registration = _endingToken.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
+        await call();
+    }
+
+    public void Dispose() => _ending.Dispose();
+
+    /// <summary>Replaces the status "cancelled", after which etcd's clients would give up their watches.</summary>
+    private static void ReportStop(HttpContext context, bool isStream)
+    {
+        var response = context.Response;
+        var headers = response.HasStarted ? context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers : response.Headers;
+        if (headers is null or { IsReadOnly: true }) return;
+
+        // A unary call that has succeeded keeps its result, such as a lock. A stream that ends with OK may have been cut short.
+        var code = headers["grpc-status"];
+        if (code.Count > 0 && code != Format(StatusCode.Cancelled) && !(isStream && code == Format(StatusCode.OK))) return;
+        var stopped = ErrorTable.ToStatus(QuorumError.Stopped);
+        if (!response.HasStarted) response.ContentType = "application/grpc";
+        (headers["grpc-status"], headers["grpc-message"]) = (Format(stopped.StatusCode), stopped.Detail);
+    }
+
+    private static string Format(StatusCode code) => ((int)code).ToString(CultureInfo.InvariantCulture);
+}

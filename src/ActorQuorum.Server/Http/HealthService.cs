@@ -1,0 +1,68 @@
+using System.Text;
+using Google.Protobuf;
+using Grpc.AspNetCore.Server.Model;
+using Grpc.Core;
+using Grpc.Health.V1;
+using Microsoft.AspNetCore.Routing;
+using static Grpc.Health.V1.HealthCheckResponse.Types;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>gRPC's health protocol, <c>grpc.health.v1</c>. It bypasses the access checks, because probes cannot log in.</summary>
+internal sealed class HealthService(NodeProbes probes, CallDrain drain, TimeProvider time) : IServiceMethodProvider<HealthService>
+{
+    public const string Liveness = "liveness";
+    public const string Readiness = "readiness";
+
+    /// <summary>The trailer in which <c>Check</c> says why the node is not serving, in UTF-8.</summary>
+    public const string ProblemTrailer = "actorquorum-problem-bin";
+
+    private static readonly TimeSpan s_watchPeriod = TimeSpan.FromSeconds(1);
+
+    public void OnServiceMethodDiscovery(ServiceMethodProviderContext<HealthService> context)
+    {
+        object[] metadata = [new HttpMethodMetadata(["POST"])];
+        context.AddUnaryMethod(Describe(MethodType.Unary, "Check"), metadata, (_, request, call) => CheckAsync(request.Service, call));
+        context.AddServerStreamingMethod(
+            Describe(MethodType.ServerStreaming, "Watch"), metadata,
+            (_, request, answers, call) => WatchAsync(request.Service, answers, call));
+    }
+
+    private static Method<HealthCheckRequest, HealthCheckResponse> Describe(MethodType type, string name) => new(
+        type, Health.Descriptor.FullName, name,
+        Marshallers.Create(request => request.ToByteArray(), HealthCheckRequest.Parser.ParseFrom),
+        Marshallers.Create(response => response.ToByteArray(), HealthCheckResponse.Parser.ParseFrom));
+
+    private async Task<HealthCheckResponse> CheckAsync(string service, ServerCallContext call)
+    {
+        var (status, problem) = await GetStatusAsync(service, call.CancellationToken);
+        if (status == ServingStatus.ServiceUnknown)
+            throw new RpcException(new(StatusCode.NotFound, $"unknown service: use {Liveness}, {Readiness} or the empty name"));
+        if (problem is not null) call.ResponseTrailers.Add(ProblemTrailer, Encoding.UTF8.GetBytes(problem));
+        return new() { Status = status };
+    }
+
+    private async Task WatchAsync(string service, IServerStreamWriter<HealthCheckResponse> answers, ServerCallContext call)
+    {
+        var sent = ServingStatus.Unknown;
+        while (true)
+        {
+            var isStopping = drain.Begun.IsCompleted;
+            var (status, _) = await GetStatusAsync(service, call.CancellationToken);
+            if (status != sent) await answers.WriteAsync(new() { Status = sent = status }, CancellationToken.None);
+            if (isStopping && call.CancellationToken.IsCancellationRequested) return;
+            var pause = Task.Delay(s_watchPeriod, time, call.CancellationToken);
+            await Task.WhenAny(pause, isStopping ? pause : drain.Begun);
+            if (pause.IsCanceled && !drain.Begun.IsCompleted) return;
+        }
+    }
+
+    private async Task<(ServingStatus Status, string? Problem)> GetStatusAsync(string service, CancellationToken cancellationToken)
+    {
+        if (service is not ("" or Readiness or Liveness)) return (ServingStatus.ServiceUnknown, null);
+        var problem = service == Liveness
+            ? await probes.CheckLivenessAsync(cancellationToken)
+            : await probes.CheckReadinessAsync(cancellationToken);
+        return (problem is null ? ServingStatus.Serving : ServingStatus.NotServing, problem);
+    }
+}

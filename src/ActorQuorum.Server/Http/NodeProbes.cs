@@ -1,0 +1,88 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
+using ActorQuorum.NodeState;
+using ActorQuorum.Server.Errors;
+using Microsoft.Extensions.Primitives;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>The health checks behind the HTTP pages and gRPC's health service. Each returns the problem, or null.</summary>
+internal sealed class NodeProbes(IQuorumNode node, CallDrain drain)
+{
+    // As in etcd, a health check fails if its test read takes longer than this.
+    private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// etcd's health check: no alarm is active, the node is not in trouble, it has a leader, and a linearizable read succeeds. With
+    /// <paramref name="isSerializable"/>, only the node itself is checked.
+    /// </summary>
+    public async Task<string?> CheckHealthAsync(bool isSerializable, StringValues excludedAlarms, CancellationToken cancellationToken)
+    {
+        var alarms = await ReadAlarmsAsync(cancellationToken);
+        var alarm = alarms.Select(active => active.Alarm.ToString().ToUpperInvariant())
+            .FirstOrDefault(name => !excludedAlarms.Contains(name));
+        return alarm is not null ? $"ALARM {alarm}"
+            : node.Status.Trouble is not MemberTrouble.None and var trouble ? $"MEMBER {trouble}"
+            : !isSerializable && drain.Begun.IsCompleted ? "STOPPING"
+            : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
+            : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, cancellationToken) is { } error
+                ? $"RANGE ERROR:{error}"
+            : null;
+    }
+
+    /// <summary>If this check fails, the node should be restarted. It does not need a quorum.</summary>
+    public async Task<string?> CheckLivenessAsync(CancellationToken cancellationToken) =>
+        Describe("serializable_read", await ReadAsync(Consistency.Serializable, cancellationToken));
+
+    /// <summary>If this check fails, clients should use another member.</summary>
+    public async Task<string?> CheckReadinessAsync(CancellationToken cancellationToken)
+    {
+        if (drain.Begun.IsCompleted) return Describe("shutdown", "the node is stopping");
+        var alarms = await ReadAlarmsAsync(cancellationToken);
+        return alarms.Any(active => active.Alarm == AlarmType.Corrupt) ? Describe("data_corruption", "alarm activated: CORRUPT")
+            : Describe("member", node.Status.GetProblem())
+                ?? Describe("linearizable_read", await ReadAsync(Consistency.Linearizable, cancellationToken));
+    }
+
+    private static string? Describe(string check, string? error) => error is null ? null : $"{check} failed: {error}";
+
+    /// <summary>
+    /// Returns the alarms that affect this node's clients. Corruption on another member is ignored if this node still serves reads.
+    /// </summary>
+    private async Task<IEnumerable<AlarmMember>> ReadAlarmsAsync(CancellationToken cancellationToken)
+    {
+        var alarms = await node.ReadAlarmsAsync(cancellationToken);
+        if (!alarms.Any(alarm => alarm.Alarm == AlarmType.Corrupt)) return alarms;
+        try
+        {
+            var read = await node.QueryAsync(ReadProbe.Query, Consistency.Serializable, cancellationToken);
+            return read.IsSuccess
+                ? alarms.Where(alarm => alarm.Alarm != AlarmType.Corrupt || alarm.MemberID == node.Status.Self.Id.Value)
+                : alarms;
+        }
+        catch (QuorumException)
+        {
+            return alarms;
+        }
+    }
+
+    /// <summary>Reads a key as a test. Returns the error, or null.</summary>
+    private async Task<string?> ReadAsync(Consistency consistency, CancellationToken cancellationToken)
+    {
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(s_readTimeout);
+        try
+        {
+            await node.QueryAsync(ReadProbe.Query, consistency, timeout.Token);
+            return null;
+        }
+        catch (QuorumException error)
+        {
+            return ErrorTable.ToStatus(error.Error).Detail;
+        }
+        catch (OperationCanceledException)
+        {
+            return ErrorTable.ToStatus(QuorumError.TimedOut).Detail;
+        }
+    }
+}

@@ -1,0 +1,98 @@
+using System.Net;
+using System.Net.Sockets;
+using ActorQuorum.Configuration;
+using ActorQuorum.Server.Http;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace ActorQuorum.Server.Listening;
+
+/// <summary>A Kestrel server whose addresses each accept HTTP/1 and HTTP/2.</summary>
+internal sealed class PortListener : IDisposable
+{
+    // The stream limit per connection is the node's pending-request limit divided by ConnectionsToFill, so that one client cannot
+    // exhaust it. MinStreams leaves enough streams for a client that waits for many locks.
+    private const int MinStreams = 100;
+    private const int ConnectionsToFill = 4;
+
+    // How much unread data is buffered per HTTP/2 connection and stream. Kestrel's defaults are too much for thousands of
+    // connections. Values smaller than these would slow down large puts over high-latency links.
+    private const int ConnectionWindowBytes = 256 << 10;
+    private const int StreamWindowBytes = 192 << 10;
+
+    // How long a new connection may take to send its first bytes. Real clients send them immediately, and a silent connection wastes
+    // a slot.
+    private static readonly TimeSpan s_firstLineTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly KestrelServerOptions _options;
+    private readonly KestrelServer _kestrel;
+    private readonly List<(ListenAddress Address, IPEndPoint EndPoint)> _addresses = [];
+
+    public PortListener(LimitOptions limits, int maxConnections, ClientTls? tls, RefusedConnectionLog refusalLog, ILoggerFactory loggers)
+    {
+        _options = new() { AddServerHeader = false, RequestHeaderEncodingSelector = AuthorityEncoding.ForHeader };
+
+        // Message sizes are checked per frame instead, so that clients get a gRPC error rather than Kestrel's HTTP error.
+        _options.Limits.MaxRequestBodySize = null;
+        _options.Limits.Http2.MaxStreamsPerConnection = Math.Max(MinStreams, limits.PendingRequests / ConnectionsToFill);
+        _options.Limits.Http2.InitialConnectionWindowSize = ConnectionWindowBytes;
+        _options.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
+        _options.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
+        var transport = new SocketTransportFactory(Options.Create(Sockets.CreateOptions()), loggers);
+        Port = new(transport, tls, refusalLog, maxConnections, s_firstLineTimeout, TimeProvider.System);
+        _kestrel = new(Options.Create(_options), Port, loggers);
+    }
+
+    public ListenSockets Sockets { get; } = new();
+
+    public SharedPort Port { get; }
+
+    /// <summary>Adds an address. The result has the assigned port after the start.</summary>
+    public ListenOptions Add((ListenAddress Address, IPEndPoint EndPoint) resolved)
+    {
+        _addresses.Add(resolved);
+        ListenOptions? listener = null;
+        _options.Listen(resolved.EndPoint, listen => (listen.Protocols, listener) = (HttpProtocols.Http2, listen));
+        return listener!;
+    }
+
+    /// <exception cref="IOException">An address is in use or not on this machine.</exception>
+    public async Task StartAsync(IHttpApplication<HttpContext> application, CancellationToken cancellationToken)
+    {
+        if (_addresses.Count == 0) return;
+        _options.Listen(new Http1EndPoint(), listen => listen.Protocols = HttpProtocols.Http1);
+        try
+        {
+            await _kestrel.StartAsync(application, cancellationToken);
+        }
+        catch (Exception cause) when (cause is IOException or SocketException
+            && _addresses.Find(entry => ReferenceEquals(entry.EndPoint, Port.LastBindAddress)).Address is { } failed)
+        {
+            throw failed.CannotListen(cause);
+        }
+    }
+
+    /// <summary>Closes each connection when its calls have ended. HTTP/2 clients get a GOAWAY frame first.</summary>
+    /// <param name="abortToken">Aborts the remaining connections.</param>
+    public async Task CloseAsync(CancellationToken abortToken)
+    {
+        try
+        {
+            await _kestrel.StopAsync(abortToken);
+        }
+        catch (OperationCanceledException)
+        {
+            // Kestrel has closed the remaining connections.
+        }
+    }
+
+    public void Dispose()
+    {
+        _kestrel.Dispose();
+        Port.Dispose();
+    }
+}

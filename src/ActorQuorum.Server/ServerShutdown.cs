@@ -1,0 +1,71 @@
+using System.Diagnostics;
+using ActorQuorum.Node;
+using ActorQuorum.Server.Http;
+using ActorQuorum.Server.Listening;
+
+namespace ActorQuorum.Server;
+
+/// <summary>Stops an <see cref="EtcdServer"/> in an order that lets clients move to another member without a failed write.</summary>
+internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, PortListener monitoring, EtcdApi api)
+{
+    private static readonly TimeSpan s_backlogTimeout = TimeSpan.FromMilliseconds(200);
+
+    // HTTP/1 cannot announce the end of an idle connection. So a busy client gets this time to send one more request, whose response
+    // closes the connection.
+    private static readonly TimeSpan s_lastRequestTime = TimeSpan.FromMilliseconds(200);
+
+    private readonly TaskCompletionSource _abort = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _gate = new();
+    private Task? _closing;
+    private Task? _stopping;
+
+    public async Task DrainAsync(CancellationToken cancellationToken)
+    {
+        var wait = new DrainWait(node, CallDrain.Timeout, cancellationToken);
+        api.Calls.Begin();
+
+        var startedAt = Stopwatch.GetTimestamp();
+        await wait.UntilAsync(() => !clients.Sockets.HasBacklog || Stopwatch.GetElapsedTime(startedAt) > s_backlogTimeout);
+        await clients.Port.StopAcceptingAsync();
+        api.Calls.CloseConnections();
+
+        startedAt = Stopwatch.GetTimestamp();
+        await wait.UntilAsync(() => (clients.Port.Connections == 0 && Stopwatch.GetElapsedTime(startedAt) > DrainWait.Period)
+            || Stopwatch.GetElapsedTime(startedAt) > s_lastRequestTime);
+        var closing = CloseAsync();
+        await api.Calls.WaitAsync(wait, closing);
+    }
+
+    public Task StopAsync()
+    {
+        lock (_gate) return _stopping ??= Task.Run(StopCoreAsync);
+    }
+
+    private async Task StopCoreAsync()
+    {
+        var closing = CloseAsync();
+        await Task.WhenAny(closing, Task.Delay(api.Calls.IsDrained ? TimeSpan.Zero : CallDrain.SendTime));
+        _abort.SetResult();
+        await closing;
+
+        // The monitoring addresses stay open until now, so that a liveness probe does not fail during the drain.
+        await monitoring.CloseAsync(new(canceled: true));
+        monitoring.Dispose();
+        clients.Dispose();
+        api.Dispose();
+    }
+
+    private Task CloseAsync()
+    {
+        lock (_gate) return _closing ??= Task.Run(CloseCoreAsync);
+    }
+
+    private async Task CloseCoreAsync()
+    {
+        using var abort = new CancellationTokenSource();
+        var closed = clients.CloseAsync(abort.Token);
+        api.Calls.EndLongCalls();
+        if (await Task.WhenAny(closed, _abort.Task) != closed) await abort.CancelAsync();
+        await closed;
+    }
+}

@@ -1,0 +1,39 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.GenericHost;
+
+/// <summary>
+/// .NET logs each failed health check as an error, but the leader check fails on every healthy follower. A log filter would hide the
+/// failures of all checks, so the health service gets a logger that lowers only these entries to the debug level.
+/// </summary>
+internal static class FollowerProbeLogger
+{
+    public static void AddTo(IServiceCollection services)
+    {
+        // The type is internal. If .NET renames it, the entries keep their level.
+        if (typeof(HealthCheckService).Assembly.GetType($"{typeof(HealthCheckService).Namespace}.DefaultHealthCheckService") is { } service)
+            services.TryAddSingleton(typeof(ILogger<>).MakeGenericType(service), typeof(Lowering<>).MakeGenericType(service));
+    }
+
+    private sealed class Lowering<T>(ILoggerFactory loggers) : ILogger<T>
+    {
+        private readonly ILogger _inner = loggers.CreateLogger<T>();
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => _inner.BeginScope(state);
+
+        public bool IsEnabled(LogLevel logLevel) => _inner.IsEnabled(logLevel);
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            var isFollower = state is IReadOnlyList<KeyValuePair<string, object?>> fields && fields.Any(field =>
+                field is { Key: "HealthCheckDescription", Value: string text }
+                && text.StartsWith(NodeHealth.FollowerPrefix, StringComparison.Ordinal));
+            _inner.Log(isFollower ? LogLevel.Debug : logLevel, eventId, state, exception, formatter);
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using ActorQuorum.Node;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum;
+
+/// <content>The steps of a graceful stop that come before <see cref="StopAsync"/>.</content>
+public sealed partial class QuorumNode
+{
+    private static readonly TimeSpan s_successorTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_drainTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether this node is connected to a majority of the voters, or to a leader that may be.</summary>
+    internal bool ReachesQuorum
+    {
+        get
+        {
+            var (status, peers) = (Status, _instance.Actors.Setup.Peers);
+            var voters = status.Members.Where(member => !member.IsLearner).ToList();
+            return 2 * voters.Count(voter => voter.Id == status.Self.Id || peers.GetConnectionStatus(voter.Id).IsConnected) > voters.Count
+                || (status.Leader != status.Self.Id && peers.GetConnectionStatus(status.Leader).IsConnected);
+        }
+    }
+
+    /// <summary>Hands over leadership, and waits for the pending requests, including those that followers have forwarded.</summary>
+    /// <param name="cancellationToken">Ends the wait, without an exception.</param>
+    internal async Task DrainAsync(CancellationToken cancellationToken)
+    {
+        if (IsLeader && Status.Members.Count(member => !member.IsLearner) > 1)
+        {
+            // This node stays until it knows its successor, which may need its vote.
+            _ = HandOverAsync(s_successorTimeout);
+            await new DrainWait(this, s_successorTimeout, cancellationToken)
+                .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
+            if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
+                _services.Logger.LogWarning(
+                    "{Node} found no follower to take over within {Seconds} s. The others will elect a leader",
+                    _options.Name, s_successorTimeout.TotalSeconds);
+        }
+
+        await new DrainWait(this, s_drainTimeout, cancellationToken)
+            .UntilAsync(() => _admission.IsIdle && _instance.Actors.Pending.Count == 0).ConfigureAwait(false);
+    }
+}

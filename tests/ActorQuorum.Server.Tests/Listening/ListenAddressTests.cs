@@ -1,0 +1,135 @@
+using System.Net;
+using System.Net.Sockets;
+using ActorQuorum.Configuration;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Listening;
+using ActorQuorum.Server.Tests.Http;
+using ActorQuorum.Tests.ActorSystems;
+using Google.Protobuf;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorQuorum.Server.Tests.Listening;
+
+public sealed class ListenAddressTests
+{
+    private const string OtherMachine = "192.0.2.1:2379";
+
+    private static readonly PutRequest s_put = new() { Key = ByteString.CopyFromUtf8("k") };
+
+    [Fact]
+    public async Task The_server_listens_on_all_listen_addresses_instead_of_the_advertised_one()
+    {
+        string[] listen = [.. Enumerable.Repeat("127.0.0.1:0", 8), .. HasIPv6() ? ["[::1]:0"] : Array.Empty<string>()];
+        await using var server = await ServerRig.StartAsync(
+            new FakeNode(), OtherMachine, new() { PendingRequests = 4 }, server: new() { ListenAddresses = listen });
+
+        server.Addresses.Distinct().Count().ShouldBe(listen.Length);
+        foreach (var address in server.Addresses.Reverse())
+        {
+            await Eventually.ShouldBeAsync(() => server.Connections == 0, "the previous client is gone");
+            using var client = new WireClient(address);
+            (await client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        }
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1:1 0.0.0.0:1 [::1]:1", "0.0.0.0:1 [::1]:1")]
+    [InlineData("0.0.0.0:1 [::]:1 127.0.0.1:1", "[::]:1")]
+    [InlineData("localhost:1 127.0.0.1:1 0.0.0.0:2", "127.0.0.1:1 0.0.0.0:2")]
+    public async Task An_address_that_another_one_covers_is_not_bound(string listen, string bound)
+    {
+        var resolved = await ListenAddress.ResolveAllAsync(
+            ListenAddress.ForClients("n1", OtherMachine, listen.Split(' ')), NullLogger.Instance, TimeProvider.System, default);
+        resolved.Select(entry => entry.EndPoint.ToString()).ShouldBe(bound.Split(' '));
+    }
+
+    [Fact]
+    public async Task An_error_names_the_setting_to_change()
+    {
+        (await FailAsync(OtherMachine, new())).ShouldContain("set server.listen to a local address, such as \"0.0.0.0:2379\"");
+        (await FailAsync("127.0.0.1:0", new() { ListenAddresses = ["127.0.0.1:0", OtherMachine] }))
+            .ShouldMatch($"^Cannot listen on the listen address {OtherMachine}: .* Set server.listen to ");
+        (await FailAsync("127.0.0.1:0", new() { MonitoringAddresses = [OtherMachine] })).ShouldContain("Set server.monitoring-listen to ");
+
+        static async Task<string> FailAsync(string client, ServerOptions server) =>
+            (await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), client, server: server))).Message;
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_unknown_host_name_is_retried_for_a_minute(bool appears)
+    {
+        var (time, log, isKnown) = (new ManualTime(), new RecordingLoggers(), false);
+        var address = ListenAddress.ForClients("n1", "n1.quorum:2391", [])[0] with
+        {
+            LookUpAsync = (_, _) => isKnown
+                ? Task.FromResult<IPAddress[]>([IPAddress.Loopback])
+                : throw new SocketException((int)SocketError.HostNotFound),
+        };
+        var resolving = address.ResolveAsync(log, time, default);
+        time.Advance(TimeSpan.FromSeconds(59));
+        await Eventually.ShouldBeAsync(() => time.Waiting.Count == 1, "the next attempt is scheduled");
+        log.Lines.ShouldHaveSingleItem().ShouldMatch(@"^Warning: .* n1.quorum:2391 \(cluster.members.n1.client\) .* Retrying for 60 s$");
+
+        isKnown = appears;
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        if (appears) (await resolving.InTime()).ToString().ShouldBe("127.0.0.1:2391");
+        else (await Should.ThrowAsync<IOException>(resolving.InTime)).Message.ShouldContain("is still unknown after 60 s");
+    }
+
+    [Fact]
+    public async Task A_monitoring_address_serves_only_health_and_metrics()
+    {
+        await using var rig = await ServerRig.OpenAsync(
+            server: new() { MonitoringAddresses = ["127.0.0.1:0"], AdminAddress = "127.0.0.1:0" });
+        using var json = new JsonClient(rig.Server.MonitoringAddresses[0]);
+        using var grpc = new WireClient(rig.Server.MonitoringAddresses[0]);
+
+        foreach (var path in (string[])["/health", "/livez", "/readyz", "/version", "/metrics"])
+            (await json.GetAsync(path)).Status.ShouldBe(200, path);
+        (await json.GetAsync("/")).Status.ShouldBe(404);
+        (await json.PostAsync("/v3/kv/put", """{"key":"aw=="}""")).Status.ShouldBe(404);
+        (await grpc.CallAsync(ServerRig.Put, s_put)).Http.ShouldBe(HttpStatusCode.NotFound);
+    }
+
+    [Fact]
+    public async Task A_wildcard_client_address_is_served_with_a_warning_while_there_is_no_login()
+    {
+        const string Warning = "Warning: etcd's API is open without authentication at 0.0.0.0:";
+        var (node, log) = (new FakeNode(), new RecordingLoggers());
+        await using var local = await ServerRig.StartAsync(node, "127.0.0.1:0", log: log);
+        using var client = new JsonClient(local.Address);
+        await CallAsync("user/add", """{"name":"root","options":{"no_password":true}}""");
+        await using (await ServerRig.StartAsync(node, "127.0.0.1:0", log: log)) log.Has("is open").ShouldBeFalse();
+
+        await using (var open = await ServerRig.StartAsync(node, "0.0.0.0:0", log: log))
+        {
+            using var other = new JsonClient(open.Address.Replace("0.0.0.0", "127.0.0.1", StringComparison.Ordinal));
+            (await other.GetAsync("/version")).Status.ShouldBe(200);
+            log.Has(Warning + open.Address.Split(':')[1]).ShouldBeTrue();
+        }
+
+        await CallAsync("user/grant", """{"user":"root","role":"root"}""");
+        await CallAsync("enable", "{}");
+        var later = new RecordingLoggers();
+        await using (await ServerRig.StartAsync(node, "0.0.0.0:0", log: later)) later.Has(Warning).ShouldBeFalse();
+
+        async Task CallAsync(string path, string body) => (await client.PostAsync("/v3/auth/" + path, body)).Status.ShouldBe(200);
+    }
+
+    private static bool HasIPv6()
+    {
+        try
+        {
+            using var listener = new TcpListener(IPAddress.IPv6Loopback, 0);
+            listener.Start();
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
+    }
+}
