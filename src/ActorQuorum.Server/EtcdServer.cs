@@ -74,7 +74,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         IEnumerable<ListenAddress> addresses =
             [.. GetClientAddresses(options), .. options.Server.MonitoringAddresses.Select(ListenAddress.ForMonitoring)];
         if (options.Server.AdminAddress is { } admin) addresses = addresses.Append(ListenAddress.ForAdmin(admin));
-        foreach (var address in addresses) address.CheckFree(await address.ResolveAsync(log, time, cancellationToken));
+        foreach (var address in addresses) address.CheckFree(await address.ResolveAsync(log, cancellationToken));
         if (options.Server.Tls is { } tls) _ = new ClientTls(tls, new(NullLogger.Instance, time), NullLogger.Instance, time);
     }
 
@@ -117,11 +117,11 @@ public sealed partial class EtcdServer : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(metrics);
         ArgumentNullException.ThrowIfNull(loggers);
         var log = loggers.CreateLogger<EtcdServer>();
-        var resolved = await ListenAddress.ResolveAllAsync(addresses, log, time, cancellationToken);
+        var resolved = await ListenAddress.ResolveAllAsync(addresses, log, cancellationToken);
         var adminAddresses = await ListenAddress.ResolveAllAsync(
-            server.AdminAddress is { } text ? [ListenAddress.ForAdmin(text)] : [], log, time, cancellationToken);
+            server.AdminAddress is { } text ? [ListenAddress.ForAdmin(text)] : [], log, cancellationToken);
         var monitoringAddresses = await ListenAddress.ResolveAllAsync(
-            server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, time, cancellationToken);
+            server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, cancellationToken);
         var refusalLog = new RefusedConnectionLog(log, time);
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
         var clients = new PortListener(limits, ConnectionLimit.Find(limits.PendingRequests, log), tls, refusalLog, loggers);

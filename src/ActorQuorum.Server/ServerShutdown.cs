@@ -24,8 +24,11 @@ internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, Por
         var wait = new DrainWait(node, CallDrain.Timeout, cancellationToken);
         api.Calls.Begin();
 
+        // Wait at least one period, so that handshakes in progress can complete.
+        clients.Sockets.IgnoreNewConnections();
         var startedAt = Stopwatch.GetTimestamp();
-        await wait.UntilAsync(() => !clients.Sockets.HasBacklog || Stopwatch.GetElapsedTime(startedAt) > s_backlogTimeout);
+        await wait.UntilAsync(() => Stopwatch.GetElapsedTime(startedAt) is var elapsed
+            && (elapsed > s_backlogTimeout || (elapsed > DrainWait.Period && !clients.Sockets.HasBacklog)));
         await clients.Port.StopAcceptingAsync();
         api.Calls.CloseConnections();
 

@@ -3,8 +3,8 @@ using System.Text;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>
-/// Strips the scheme from the HTTP/2 <c>:authority</c> header. For some commands, etcdctl 3.4 sends a full URL instead of host:port,
-/// and Kestrel would reject it.
+/// Reduces the HTTP/2 <c>:authority</c> header to one host, because Kestrel rejects anything else. For some commands, etcdctl 3.4 sends
+/// a URL. For a target such as <c>ipv4:A,B</c>, gRPC's C library sends the whole list, which may be percent-encoded.
 /// </summary>
 internal sealed class AuthorityEncoding : Encoding
 {
@@ -15,10 +15,10 @@ internal sealed class AuthorityEncoding : Encoding
     /// <summary>Returns null to use Kestrel's default encoding.</summary>
     public static Encoding? ForHeader(string header) => header == ":authority" ? s_instance : null;
 
-    public override int GetCharCount(byte[] bytes, int index, int count) => StripScheme(bytes.AsSpan(index, count)).Length;
+    public override int GetCharCount(byte[] bytes, int index, int count) => GetFirstHost(bytes.AsSpan(index, count)).Length;
 
     public override int GetChars(byte[] bytes, int byteIndex, int byteCount, char[] chars, int charIndex) =>
-        Latin1.GetChars(StripScheme(bytes.AsSpan(byteIndex, byteCount)), chars.AsSpan(charIndex));
+        Latin1.GetChars(GetFirstHost(bytes.AsSpan(byteIndex, byteCount)), chars.AsSpan(charIndex));
 
     public override int GetMaxCharCount(int byteCount) => byteCount;
 
@@ -29,6 +29,9 @@ internal sealed class AuthorityEncoding : Encoding
 
     public override int GetMaxByteCount(int charCount) => Latin1.GetMaxByteCount(charCount);
 
-    private static ReadOnlySpan<byte> StripScheme(ReadOnlySpan<byte> authority) =>
-        authority.IndexOf(EndOfScheme) is >= 0 and var end ? authority[(end + EndOfScheme.Length)..] : authority;
+    private static ReadOnlySpan<byte> GetFirstHost(ReadOnlySpan<byte> authority)
+    {
+        if (authority.IndexOf(EndOfScheme) is >= 0 and var start) authority = authority[(start + EndOfScheme.Length)..];
+        return authority.IndexOfAny(",%"u8) is >= 0 and var end ? authority[..end] : authority;
+    }
 }

@@ -13,16 +13,11 @@ namespace ActorQuorum.Server.Listening;
 /// <param name="Key">The setting that contains the address.</param>
 internal sealed record ListenAddress(string Kind, string Text, string Key)
 {
-    /// <summary>How long a host name may be unknown. Orchestrators often publish a name only after its container has started.</summary>
-    public static readonly TimeSpan ResolveTimeout = TimeSpan.FromMinutes(1);
-
     private const string ListenKey = "server.listen";
     private const string ClientKind = "client address";
 
-    private static readonly TimeSpan s_resolvePause = TimeSpan.FromSeconds(1);
-
-    public Func<HostAndPort, CancellationToken, Task<IPAddress[]>> LookUpAsync { get; init; } =
-        static (address, cancellationToken) => address.ResolveAsync(cancellationToken);
+    /// <summary>How long to wait until a host name resolves to an address of this machine.</summary>
+    public TimeSpan ResolveTimeout { get; init; } = OwnAddress.DefaultWait;
 
     private string Advice => Kind == ClientKind
         ? $"If clients reach the node through NAT or a proxy, set {ListenKey} to a local address, such as "
@@ -40,14 +35,14 @@ internal sealed record ListenAddress(string Kind, string Text, string Key)
     public static ListenAddress ForMonitoring(string text) => new("monitoring address", text, "server.monitoring-listen");
 
     /// <summary>Resolves the addresses, and omits those that another one covers, because binding both would fail.</summary>
-    /// <exception cref="IOException">A host name stays unknown.</exception>
+    /// <exception cref="IOException">A host name does not resolve to this machine in time.</exception>
     public static async Task<List<(ListenAddress Address, IPEndPoint EndPoint)>> ResolveAllAsync(
-        IEnumerable<ListenAddress> addresses, ILogger log, TimeProvider time, CancellationToken cancellationToken)
+        IEnumerable<ListenAddress> addresses, ILogger log, CancellationToken cancellationToken)
     {
         var resolved = new List<(ListenAddress Address, IPEndPoint EndPoint)>();
         foreach (var address in addresses)
         {
-            var endPoint = await address.ResolveAsync(log, time, cancellationToken);
+            var endPoint = await address.ResolveAsync(log, cancellationToken);
             if (resolved.Exists(other => Covers(other.EndPoint, endPoint))) continue;
             resolved.RemoveAll(other => Covers(endPoint, other.EndPoint));
             resolved.Add((address, endPoint));
@@ -57,34 +52,19 @@ internal sealed record ListenAddress(string Kind, string Text, string Key)
     }
 
     /// <exception cref="ArgumentException">The text is not host:port.</exception>
-    /// <exception cref="IOException">The host name stays unknown.</exception>
-    public async Task<IPEndPoint> ResolveAsync(ILogger log, TimeProvider time, CancellationToken cancellationToken)
+    /// <exception cref="IOException">The host name does not resolve to this machine in time.</exception>
+    public async Task<IPEndPoint> ResolveAsync(ILogger log, CancellationToken cancellationToken)
     {
         var address = Parse();
         if (address.Host.Equals("localhost", StringComparison.OrdinalIgnoreCase)) return new(IPAddress.Loopback, address.Port);
-        var startedAt = time.GetTimestamp();
-        for (var isFirst = true; ; isFirst = false)
+        try
         {
-            try
-            {
-                var found = await LookUpAsync(address, cancellationToken);
-                return new(Array.Find(found, ip => ip.AddressFamily == AddressFamily.InterNetwork) ?? found[0], address.Port);
-            }
-            catch (SocketException cause) when (time.GetElapsedTime(startedAt) >= ResolveTimeout)
-            {
-                throw new IOException(
-                    $"The host of the {Kind} {Text} is still unknown after {ResolveTimeout.TotalSeconds} s ({cause.Message}). {Advice}",
-                    cause);
-            }
-            catch (SocketException cause)
-            {
-                if (isFirst)
-                    log.LogWarning(
-                        "the host of the {Kind} {Address} ({Key}) is unknown: {Reason}. Retrying for {Seconds} s",
-                        Kind, Text, Key, cause.Message, ResolveTimeout.TotalSeconds);
-            }
-
-            await Task.Delay(s_resolvePause, time, cancellationToken);
+            return new(await OwnAddress.ResolveAsync(address.Host, ResolveTimeout, log, cancellationToken), address.Port);
+        }
+        catch (SocketException cause)
+        {
+            throw new IOException(
+                $"Cannot listen on the {Kind} {Text} after {ResolveTimeout.TotalSeconds} s: {cause.Message.TrimEnd('.')}. {Advice}", cause);
         }
     }
 

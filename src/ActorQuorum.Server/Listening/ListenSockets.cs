@@ -1,14 +1,19 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace ActorQuorum.Server.Listening;
 
-/// <summary>Creates the listening sockets, and keeps them to see whether connections are waiting to be accepted.</summary>
+/// <summary>Creates the listening sockets, and helps to close them without resetting a connection.</summary>
 internal sealed class ListenSockets
 {
     // How much unread data is buffered per socket. Kestrel's default is too much for thousands of connections.
     private const int ReadBufferBytes = 64 << 10;
+
+    // Linux's SOL_SOCKET and SO_ATTACH_FILTER.
+    private const int SocketLevel = 1;
+    private const int AttachFilter = 26;
 
     private readonly List<Socket> _sockets = [];
 
@@ -25,6 +30,33 @@ internal sealed class ListenSockets
             {
                 return false;
             }
+        }
+    }
+
+    /// <summary>
+    /// Keeps new connections out of the backlog, so that it can be emptied before the sockets close. A client whose SYN packet is dropped
+    /// repeats it, and is then refused before it has sent a request. Only Linux supports this.
+    /// </summary>
+    public void IgnoreNewConnections()
+    {
+        if (!OperatingSystem.IsLinux()) return;
+
+        // A classic BPF program: load the TCP flags, and keep zero bytes of the packet if SYN is set.
+        FilterStep[] steps = [new(0x30, 0, 0, 13), new(0x45, 0, 1, 0x02), new(0x06, 0, 0, 0), new(0x06, 0, 0, uint.MaxValue)];
+        var pinned = GCHandle.Alloc(steps, GCHandleType.Pinned);
+        try
+        {
+            var program = new FilterProgram((ushort)steps.Length, pinned.AddrOfPinnedObject());
+            foreach (var socket in _sockets)
+                socket.SetRawSocketOption(SocketLevel, AttachFilter, MemoryMarshal.AsBytes(new ReadOnlySpan<FilterProgram>(in program)));
+        }
+        catch (Exception error) when (error is ObjectDisposedException or SocketException)
+        {
+            // A sandbox can forbid filters. A connection that arrives just as the socket closes is then reset.
+        }
+        finally
+        {
+            pinned.Free();
         }
     }
 
@@ -46,4 +78,10 @@ internal sealed class ListenSockets
         _sockets.Add(socket);
         return socket;
     }
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct FilterStep(ushort Code, byte JumpIfTrue, byte JumpIfFalse, uint Operand);
+
+    [StructLayout(LayoutKind.Sequential)]
+    private readonly record struct FilterProgram(ushort Length, nint Steps);
 }

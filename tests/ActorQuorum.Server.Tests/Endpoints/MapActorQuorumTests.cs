@@ -138,6 +138,7 @@ public sealed class MapActorQuorumTests
         var kestrel = program.Services.GetRequiredService<IOptions<KestrelServerOptions>>().Value;
         kestrel.RequestHeaderEncodingSelector(":authority").ShouldNotBeNull()
             .GetString("http://127.0.0.1:2391"u8).ShouldBe("127.0.0.1:2391");
+        kestrel.RequestHeaderEncodingSelector(":authority")!.GetString("127.0.0.1:2391,127.0.0.1:2392"u8).ShouldBe("127.0.0.1:2391");
         kestrel.RequestHeaderEncodingSelector("host").ShouldBeNull();
     }
 

@@ -39,7 +39,7 @@ public sealed class ListenAddressTests
     public async Task An_address_that_another_one_covers_is_not_bound(string listen, string bound)
     {
         var resolved = await ListenAddress.ResolveAllAsync(
-            ListenAddress.ForClients("n1", OtherMachine, listen.Split(' ')), NullLogger.Instance, TimeProvider.System, default);
+            ListenAddress.ForClients("n1", OtherMachine, listen.Split(' ')), NullLogger.Instance, default);
         resolved.Select(entry => entry.EndPoint.ToString()).ShouldBe(bound.Split(' '));
     }
 
@@ -55,28 +55,19 @@ public sealed class ListenAddressTests
             (await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), client, server: server))).Message;
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task An_unknown_host_name_is_retried_for_a_minute(bool appears)
+    [Fact]
+    public async Task An_unknown_host_name_is_retried_until_a_limit()
     {
-        var (time, log, isKnown) = (new ManualTime(), new RecordingLoggers(), false);
-        var address = ListenAddress.ForClients("n1", "n1.quorum:2391", [])[0] with
-        {
-            LookUpAsync = (_, _) => isKnown
-                ? Task.FromResult<IPAddress[]>([IPAddress.Loopback])
-                : throw new SocketException((int)SocketError.HostNotFound),
-        };
-        var resolving = address.ResolveAsync(log, time, default);
-        time.Advance(TimeSpan.FromSeconds(59));
-        await Eventually.ShouldBeAsync(() => time.Waiting.Count == 1, "the next attempt is scheduled");
-        log.Lines.ShouldHaveSingleItem().ShouldMatch(@"^Warning: .* n1.quorum:2391 \(cluster.members.n1.client\) .* Retrying for 60 s$");
+        // The resolver rejects an empty label without asking a name server.
+        var (log, address) = (new RecordingLoggers(), ListenAddress.ForClients("n1", "n1..quorum:2391", [])[0]);
+        using var cancellation = new CancellationTokenSource();
+        var resolving = address.ResolveAsync(log, cancellation.Token);
+        await Eventually.ShouldBeAsync(() => log.Has("Cannot listen on n1..quorum yet"), "the wait is logged");
+        await cancellation.CancelAsync();
+        await Should.ThrowAsync<OperationCanceledException>(resolving.InTime);
 
-        isKnown = appears;
-        time.Advance(TimeSpan.FromSeconds(1));
-
-        if (appears) (await resolving.InTime()).ToString().ShouldBe("127.0.0.1:2391");
-        else (await Should.ThrowAsync<IOException>(resolving.InTime)).Message.ShouldContain("is still unknown after 60 s");
+        var error = await Should.ThrowAsync<IOException>(() => (address with { ResolveTimeout = default }).ResolveAsync(log, default));
+        error.Message.ShouldMatch("^Cannot listen on the client address n1..quorum:2391 .* server.listen .* cluster.members.n1.client.$");
     }
 
     [Fact]
