@@ -36,6 +36,7 @@ internal sealed class ServerServices : IDisposable
     private readonly ServiceCollection _registrations = new();
     private readonly List<Action<IEndpointRouteBuilder>> _endpoints = [];
     private readonly CallInterceptor _interceptor;
+    private readonly OverviewService _overview;
     private ServiceProvider? _provider;
 
     public ServerServices(
@@ -66,7 +67,8 @@ internal sealed class ServerServices : IDisposable
 
         Add(new WriteService(node, access, memory), Etcd.Wire.Writes.BindService);
         Add(new DebugService(node), Debug.Wire.Debug.BindService);
-        Add(new OverviewService(node, access, time), Dashboard.Wire.Overview.BindService);
+        _overview = new(node, access, time, isEmbedded: isTls is null);
+        Add(_overview, Dashboard.Wire.Overview.BindService);
         Add(new SoloService(node), Solo.Wire.Solo.BindService);
         AddGrpc(messageLimitBytes);
     }
@@ -86,6 +88,7 @@ internal sealed class ServerServices : IDisposable
     public void Dispose()
     {
         Startup.Dispose();
+        _overview.Dispose();
         _provider?.Dispose();
     }
 

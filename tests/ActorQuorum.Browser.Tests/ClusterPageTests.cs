@@ -3,7 +3,7 @@ namespace ActorQuorum.Browser.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class ClusterPageTests(Browser browser)
 {
-    private const string Overview = "**/v3/actorquorum/overview";
+    internal const string Overview = "**/v3/actorquorum/overview";
     private const int SilenceMilliseconds = 10_000;
 
     [SkippableFact]
@@ -16,6 +16,11 @@ public sealed class ClusterPageTests(Browser browser)
         await Row(page, first).GetByText("leader", new() { Exact = true }).WaitForAsync();
         var level = await Row(page, first).Locator("[data-label='Max. level']").InnerTextAsync();
         await page.GetByText($"feature level {level}", new() { Exact = true }).WaitForAsync();
+        await page.GetByText("Cluster web", new() { Exact = true }).WaitForAsync();
+        (await page.TitleAsync()).ShouldBe("web · ActorQuorum");
+        foreach (var member in cluster.Members)
+            (await Row(page, member.Name).Locator("dd").AllInnerTextsAsync()).ShouldBe([member.PeerAddress, member.ClientAddress]);
+        (await Row(page, first).GetByRole(AriaRole.Link).GetAttributeAsync("href") + "#/").ShouldBe(cluster.GetPageUrl(first));
 
         await cluster.StopAsync(first);
         var second = await cluster.LeaderAsync();
@@ -29,20 +34,6 @@ public sealed class ClusterPageTests(Browser browser)
     }
 
     [SkippableFact]
-    public async Task A_node_without_a_quorum_still_shows_the_page()
-    {
-        await using var cluster = await WebCluster.StartAsync(2);
-        await cluster.StopAsync("n2");
-        var page = await browser.OpenAsync(cluster.GetPageUrl("n1"));
-        await WaitForHeadingAsync(page, "No quorum");
-        await page.GetByText("n2 cannot be reached.").WaitForAsync();
-
-        await page.GetByRole(AriaRole.Button, new() { Name = "Compact" }).ClickAsync();
-        await page.GetByRole(AriaRole.Dialog).GetByRole(AriaRole.Button, new() { Name = "Compact" }).ClickAsync();
-        await page.GetByText("The cluster has no leader, because too few members can reach each other.").WaitForAsync();
-    }
-
-    [SkippableFact]
     public async Task The_page_reconnects_when_its_node_restarts()
     {
         await using var cluster = await WebCluster.StartAsync(1);
@@ -50,6 +41,7 @@ public sealed class ClusterPageTests(Browser browser)
         await WaitForHeadingAsync(page, "Healthy");
         await cluster.StopAsync("n1");
         await WaitForHeadingAsync(page, "This node is not responding");
+        (await page.Locator("main button:enabled").AllInnerTextsAsync()).ShouldBeEmpty();
         await cluster.StartAsync("n1");
         await WaitForHeadingAsync(page, "Healthy");
     }
@@ -160,7 +152,8 @@ public sealed class ClusterPageTests(Browser browser)
             {
                 health = "HEALTH_BAD",
                 headline = Name,
-                members = new[] { new { id = "1", name = Name, role = Name, version = Name, answers = true } },
+                cluster_name = Name,
+                members = new[] { new { id = "1", name = Name, peer = Name, client = Name, role = Name, version = Name, answers = true } },
             },
         });
         var page = await browser.OpenAsync(

@@ -23,7 +23,11 @@ public sealed class ClusterPicturesTests(Browser browser)
         await Pictures.TakeAsync(page, "cluster-fault");
         await cluster.StartAsync(first);
         await ClusterPageTests.WaitForHeadingAsync(page, "Healthy");
-        await Pictures.TakeAsync(page, "cluster");
+
+        // The charts take minutes to fill, which only the documentation needs.
+        if (Pictures.AreSaved)
+            await page.WaitForFunctionAsync("document.querySelector('.plot').ariaValueMax >= 10", null, new() { Timeout = 0 });
+        await Pictures.TakeAsync(page, "cluster", isWholePage: true);
         await Pictures.TakeDarkAsync(page, "cluster-dark");
         await Pictures.TakeOnPhoneAsync(page, "cluster-phone");
         await cancellation.CancelAsync();

@@ -12,6 +12,8 @@ internal static class Pictures
     private const int Height = 800;
     private const int PhoneWidth = 390;
 
+    public static bool AreSaved => Environment.GetEnvironmentVariable("PICTURES") is not null;
+
     /// <summary>Bypasses the content security policy, so that tests can wait for JavaScript expressions.</summary>
     public static BrowserNewContextOptions Context { get; } =
         new() { ViewportSize = new() { Width = Width, Height = Height }, BypassCSP = true };
@@ -19,7 +21,7 @@ internal static class Pictures
     public static async Task TakeDarkAsync(IPage page, string name)
     {
         await page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Dark });
-        await TakeAsync(page, name);
+        await TakeAsync(page, name, isWholePage: true);
         await page.EmulateMediaAsync(new() { ColorScheme = ColorScheme.Light });
     }
 
@@ -30,11 +32,12 @@ internal static class Pictures
         await page.SetViewportSizeAsync(Width, Height);
     }
 
-    public static async Task TakeAsync(IPage page, string name)
+    public static async Task TakeAsync(IPage page, string name, bool isWholePage = false)
     {
-        var picture = await page.ScreenshotAsync(new() { Animations = ScreenshotAnimations.Disabled, Caret = ScreenshotCaret.Hide });
+        var picture = await page.ScreenshotAsync(
+            new() { FullPage = isWholePage, Animations = ScreenshotAnimations.Disabled, Caret = ScreenshotCaret.Hide });
         picture.Length.ShouldBeInRange(1, MaxBytes, name);
-        if (Environment.GetEnvironmentVariable("PICTURES") is null) return;
+        if (!AreSaved) return;
         var folder = Directory.CreateDirectory(Path.Combine(Repository.Root, "docs", "images"));
         await File.WriteAllBytesAsync(Path.Combine(folder.FullName, name + ".png"), picture);
     }

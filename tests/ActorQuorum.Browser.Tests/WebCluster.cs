@@ -11,17 +11,23 @@ public sealed class WebCluster : IAsyncDisposable
     private readonly DirectoryInfo _home = Directory.CreateTempSubdirectory("aq-browser-");
     private readonly ConcurrentDictionary<string, (QuorumNode Node, EtcdServer Server)> _running = [];
     private readonly MemberContact[] _members;
+    private readonly TimeProvider _serverTime;
 
-    private WebCluster(int count) =>
+    private WebCluster(int count, TimeProvider serverTime)
+    {
         _members = [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), Loopback.FreeAddress()))];
+        _serverTime = serverTime;
+    }
+
+    public IReadOnlyList<MemberContact> Members => _members;
 
     /// <summary>The running nodes, ordered by name.</summary>
     public IEnumerable<QuorumNode> Nodes => _running.OrderBy(node => node.Key, StringComparer.Ordinal).Select(node => node.Value.Node);
 
     /// <summary>Starts the nodes n1, n2 and so on, and waits until all follow the same leader.</summary>
-    public static async Task<WebCluster> StartAsync(int count = 3)
+    public static async Task<WebCluster> StartAsync(int count = 3, TimeProvider? serverTime = null)
     {
-        var cluster = new WebCluster(count);
+        var cluster = new WebCluster(count, serverTime ?? TimeProvider.System);
         await Task.WhenAll(cluster._members.Select(member => member.Name).Select(cluster.StartAsync));
         await cluster.LeaderAsync();
         return cluster;
@@ -38,7 +44,9 @@ public sealed class WebCluster : IAsyncDisposable
             Election = new() { Timeout = TimeSpan.FromSeconds(1.5) },
         };
         var node = await QuorumNode.StartAsync(options);
-        var server = await EtcdServer.StartAsync(node, options, NullLoggerFactory.Instance, CancellationToken.None);
+        var server = await EtcdServer.StartAsync(
+            node, GetClientAddress(name), options.Limits, options.Metrics, options.Server, NullLoggerFactory.Instance, _serverTime,
+            CancellationToken.None);
         _running[name] = (node, server);
     }
 
@@ -65,12 +73,13 @@ public sealed class WebCluster : IAsyncDisposable
         return _running.Keys.Order(StringComparer.Ordinal).First(name => name != leader);
     }
 
-    public string GetPageUrl(string name, string route = "") =>
-        $"http://{_members.Single(member => member.Name == name).ClientAddress}/#/{route}";
+    public string GetPageUrl(string name, string route = "") => $"http://{GetClientAddress(name)}/#/{route}";
 
     public async ValueTask DisposeAsync()
     {
         foreach (var name in _running.Keys.ToArray()) await StopAsync(name);
         _home.Delete(recursive: true);
     }
+
+    private string GetClientAddress(string name) => _members.Single(member => member.Name == name).ClientAddress;
 }

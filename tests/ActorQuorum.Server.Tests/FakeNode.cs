@@ -74,6 +74,10 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public bool UsesPeerTls => false;
 
+    public string ClusterName => "fake";
+
+    public int KeyCount => 0;
+
     public Task Completion => Task.CompletedTask;
 
     public NodeStatus Status

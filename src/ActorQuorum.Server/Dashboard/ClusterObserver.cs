@@ -5,12 +5,13 @@ using ActorQuorum.Server.Dashboard.Wire;
 namespace ActorQuorum.Server.Dashboard;
 
 /// <summary>Builds the cluster overview from successive polls of all members (<see cref="ClusterSurvey"/>).</summary>
-internal sealed class ClusterObserver
+/// <param name="leaderlessSince">When the node lost its leader, if that happened before the first poll.</param>
+internal sealed class ClusterObserver(TimeSpan? leaderlessSince = null)
 {
     private const double P99 = 0.99;
 
     private readonly Dictionary<MemberId, ObservedMember> _members = [];
-    private TimeSpan? _leaderlessSince;
+    private TimeSpan? _leaderlessSince = leaderlessSince;
 
     /// <summary>Adds a survey, and returns the new overview.</summary>
     public ClusterOverview Observe(NodeStatus status, ClusterSurvey survey, TimeSpan now)

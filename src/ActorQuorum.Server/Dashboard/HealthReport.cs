@@ -12,6 +12,9 @@ internal sealed class HealthReport
     /// <summary>How long a missing leader is reported as a normal election. Elections finish sooner, even on a busy machine.</summary>
     private static readonly TimeSpan s_electionGracePeriod = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long an outage lasts before recovery is mentioned. Recovery can lose data, and a reboot takes less time.</summary>
+    private static readonly TimeSpan s_recoveryDelay = TimeSpan.FromMinutes(15);
+
     private const double QuotaWarningRatio = 0.9;
     private const long LowDiskBytes = 512L << 20;
 
@@ -87,11 +90,14 @@ internal sealed class HealthReport
 
         if (ReadyVoters < QuorumSize)
         {
-            Add(
-                Health.Impaired, "Are the missing members lost for good?",
-                "If so, use `aq recover` to create a new cluster from a surviving node (docs/guides/replace-a-lost-member.md).");
+            if (time >= s_recoveryDelay)
+                Add(
+                    Health.Good, "Are the missing members lost for good, with their disks?",
+                    "Only then, turn a surviving node into a new cluster. This can lose acknowledged writes, "
+                    + "so read docs/guides/replace-a-lost-member.md#the-majority-is-lost first.");
             return (Health.Bad, "No quorum",
-                $"{ReadyVoters} of {Voters} voting members can be reached from here, and {QuorumSize} are needed. Clients cannot write.");
+                $"{ReadyVoters} of {Voters} voting members can be reached from here, and {QuorumSize} are needed. Clients cannot write. "
+                + "The cluster continues by itself when enough members are back.");
         }
 
         return time < s_electionGracePeriod

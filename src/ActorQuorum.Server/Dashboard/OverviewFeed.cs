@@ -5,12 +5,11 @@ using ActorQuorum.Server.Dashboard.Wire;
 namespace ActorQuorum.Server.Dashboard;
 
 /// <summary>Produces one overview per second, shared by all readers. It is idle while there are no readers.</summary>
-internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, TimeProvider time)
+internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, ClusterHistory history, bool isEmbedded, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly long _startedAt = time.GetTimestamp();
     private TaskCompletionSource<ClusterOverview> _next = CreateCompletionSource();
     private ClusterOverview? _latest;
     private int _readers;
@@ -53,7 +52,7 @@ internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, TimePr
 
     private async Task RunAsync()
     {
-        var observer = new ClusterObserver();
+        var observer = new ClusterObserver(history.LeaderlessSince);
         while (true)
         {
             ClusterOverview? overview = null;
@@ -61,7 +60,8 @@ internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, TimePr
             try
             {
                 var survey = await surveys.SurveyAsync(CancellationToken.None);
-                overview = observer.Observe(node.Status, survey, time.GetElapsedTime(_startedAt));
+                overview = observer.Observe(node.Status, survey, history.Now);
+                (overview.ClusterName, overview.Embedded) = (surveys.ClusterName, isEmbedded);
             }
 #pragma warning disable CA1031 // All readers get the exception.
             catch (Exception error)

@@ -7,19 +7,36 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Dashboard;
 
 /// <summary>Streams live cluster overviews to the web page. It is not part of etcd's API.</summary>
-internal sealed class OverviewService(IQuorumNode node, CallAccess access, TimeProvider time) : Overview.OverviewBase
+internal sealed class OverviewService : Overview.OverviewBase, IDisposable
 {
-    private readonly OverviewFeed? _feed = IServedNode.Of(node) is { } surveys ? new(node, surveys, time) : null;
+    private readonly CallAccess _access;
+    private readonly ClusterHistory _history;
+    private readonly OverviewFeed? _feed;
+    private readonly HistoryRecorder? _recorder;
+
+    public OverviewService(IQuorumNode node, CallAccess access, TimeProvider time, bool isEmbedded)
+    {
+        (_access, _history) = (access, new(time));
+        if (IServedNode.Of(node) is not { } surveys) return;
+        _feed = new(node, surveys, _history, isEmbedded, time);
+        _recorder = new(node, surveys, _history, time);
+    }
 
     public override async Task Watch(
         OverviewRequest request, IServerStreamWriter<ClusterOverview> responseStream, ServerCallContext context)
     {
         if (_feed is null) throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no overview").ToException();
-        await foreach (var overview in _feed.ReadAsync(context.CancellationToken))
+        var sentUntilMs = -1L;
+        await foreach (var shared in _feed.ReadAsync(context.CancellationToken))
         {
             // Authentication can be enabled while the stream is open.
-            access.CheckUser(access.GetCaller(context));
+            _access.CheckUser(_access.GetCaller(context));
+            var overview = shared;
+            if (request.History && _history.ReadAfter(sentUntilMs) is [.., var last] samples)
+                (overview, sentUntilMs) = (new(shared) { History = { samples } }, last.AtMs);
             await responseStream.WriteAsync(overview);
         }
     }
+
+    public void Dispose() => _recorder?.Dispose();
 }

@@ -29,6 +29,11 @@ internal interface IServedNode : IWatchSource
 
     bool UsesPeerTls { get; }
 
+    string ClusterName { get; }
+
+    /// <summary>The number of keys as of the node's last applied entry.</summary>
+    int KeyCount { get; }
+
     /// <summary>Returns the node itself, or the node that a program's wrapper reports on. Null for any other kind of node.</summary>
     static IServedNode? Of(IQuorumNode node) => node as IServedNode ?? node.Status?.Origin as IServedNode;
 

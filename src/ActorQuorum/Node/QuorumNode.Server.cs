@@ -20,6 +20,10 @@ public sealed partial class QuorumNode : IServedNode
 
     bool IServedNode.UsesPeerTls => _options.Akka?.GetBoolean("akka.remote.socket.tls.enabled") == true;
 
+    string IServedNode.ClusterName => _options.ClusterName;
+
+    int IServedNode.KeyCount => _instance.Actors.View.State.View.Index.Live;
+
     WatchHub IServedNode.Watches => _instance.Watches;
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);

@@ -81,8 +81,17 @@ public sealed class ClusterObserverTests
         var overview = Observe(s_noLeader, Up(1), Down(2), Down(3));
         (overview.Health, overview.Headline).ShouldBe((Health.Bad, "No quorum"));
         overview.Explanation.ShouldStartWith("1 of 3 voting members can be reached from here, and 2 are needed.");
-        overview.Notices.Select(notice => notice.Problem)
-            .ShouldBe(["n2 cannot be reached.", "n3 cannot be reached.", "Are the missing members lost for good?"]);
+        overview.Notices.Select(notice => notice.Problem).ShouldBe(["n2 cannot be reached.", "n3 cannot be reached."]);
+    }
+
+    [Theory]
+    [InlineData(14, false)]
+    [InlineData(15, true)]
+    public void Recovery_is_mentioned_only_after_a_long_outage_and_with_its_risk(int minutes, bool isMentioned)
+    {
+        var overview = new ClusterObserver(leaderlessSince: TimeSpan.Zero)
+            .Observe(CreateStatus(s_noLeader), new([Up(1), Down(2), Down(3)], AlarmSet.None), TimeSpan.FromMinutes(minutes));
+        overview.Notices[^1].Remedy.Contains("can lose acknowledged writes", StringComparison.Ordinal).ShouldBe(isMentioned);
     }
 
     [Fact]

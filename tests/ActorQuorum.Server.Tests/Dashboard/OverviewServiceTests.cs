@@ -1,4 +1,5 @@
 using System.Text.Json;
+using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.Tests.Node;
@@ -58,6 +59,17 @@ public sealed class OverviewServiceTests
             .Message.ShouldContain("user name is empty");
 
         async Task CallAsync(string path, string json) => (await client.PostAsync(path, json)).Status.ShouldBe(200);
+    }
+
+    [Fact]
+    public async Task A_server_that_has_stopped_takes_no_more_samples()
+    {
+        var time = new ManualTime();
+        await using var cluster = await InMemoryCluster.StartAsync(1);
+        await cluster.LeaderAsync();
+        await using (await ServerRig.StartAsync(cluster["n1"], "127.0.0.1:0", time: time))
+            await Eventually.ShouldBeAsync(() => time.Waiting.Contains(ClusterHistory.Period), "the recorder waits");
+        await Eventually.ShouldBeAsync(() => !time.Waiting.Contains(ClusterHistory.Period), "the recorder has stopped");
     }
 
     [Fact]

@@ -2,15 +2,16 @@
 import {ApiError, call, fromBase64, stream} from './api.js';
 import {confirm, element} from './dom.js';
 import {explain, isDenied} from './errors.js';
+import {memberName} from './members.js';
 
 /** Transfers leadership to a member. If this node is not the leader, the dialog links to the leader's page instead. */
-export function handOver(member, leader, isHere) {
+export function handOver(member, leader, isHere, leaderUrl) {
   const name = memberName(member);
   if (!isHere) {
     const text = `Only the leader can hand over its leadership. Open ${memberName(leader)}'s page, and try again there.`;
     return confirm(`Make ${name} the leader?`, text, {
-      label: leader.client ? `Open ${memberName(leader)}'s page` : 'Close',
-      run: () => leader.client && location.assign(memberPageUrl(leader)),
+      label: leaderUrl ? `Open ${memberName(leader)}'s page` : 'Close',
+      run: () => leaderUrl && location.assign(leaderUrl),
     });
   }
 
@@ -79,12 +80,6 @@ export function takeSnapshot(node) {
     },
   }).finally(() => cancellation.abort());
 }
-
-/** The name of a member, or its id while it has not started. */
-export const memberName = member => member.name || member.id;
-
-/** The address of another node's page. */
-export const memberPageUrl = member => `${location.protocol}//${member.client}${location.pathname}`;
 
 const administrate = (path, body) => inPlainWords(() => call(path, body));
 

@@ -30,6 +30,9 @@ export async function call(path, body, signal) {
   });
 }
 
+/** Like `call`, but fails instead of asking for a login. */
+export const callWithoutLogin = async (path, body, signal) => await read(await post(path, body, signal));
+
 /**
  * Reads a stream with one JSON document per line, until the stream ends or the signal is aborted.
  * @param onDocument Called with each `result`. If it returns a promise, that is awaited before the next document.

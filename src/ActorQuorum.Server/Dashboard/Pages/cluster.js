@@ -1,8 +1,12 @@
 // The first screen: whether the cluster is healthy, and what to do if not.
 import {ApiError, isLoggingIn, stream, unauthenticated} from './api.js';
-import {addMember, compact, handOver, memberName, memberPageUrl, removeMember, takeSnapshot} from './actions.js';
+import {addMember, compact, handOver, removeMember, takeSnapshot} from './actions.js';
+import {createCharts} from './charts/charts.js';
 import {element, fill, patch, svg} from './dom.js';
+import {memberPageUrl} from './links.js';
 import {pause} from './live.js';
+import {memberLink, memberName, renderMembers} from './members.js';
+import {count, duration, milliseconds} from './units.js';
 
 const retryMs = 1000;
 const silenceSeconds = 10;
@@ -15,10 +19,11 @@ export function open(root) {
   const parts = {
     health: part('health'), numbers: part('numbers'), members: part('card'), elections: part('card'), actions: part('toolbar'),
   };
+  const charts = createCharts();
   const rates = [];
   let overview = null;
   let stop = null;
-  fill(root, parts.health, parts.numbers, parts.members, parts.actions, parts.elections);
+  fill(root, parts.health, parts.numbers, parts.members, parts.actions, charts.node, parts.elections);
   fill(parts.health, element('p', {class: 'muted'}, 'Connecting to the node …'));
 
   function show(next) {
@@ -27,11 +32,22 @@ export function open(root) {
     if (rates.length > maxRates) rates.shift();
     patch(parts.health, renderHealth(next));
     patch(parts.numbers, renderNumbers(next, rates));
-    patch(parts.members, renderMembers(next));
     patch(parts.elections, renderElections(next));
+    showActions(true);
+    charts.add(next.history ?? []);
+    if (next.cluster_name) document.title = `${next.cluster_name} · ActorQuorum`;
   }
 
-  fill(parts.actions, renderActions());
+  /** Draws the parts that have buttons. Every action except a snapshot needs a leader. */
+  function showActions(isConnected) {
+    const canChange = isConnected && overview.leader && overview.members?.some(member => member.id === overview.node);
+    const reason = !canChange && overview && (isConnected ? 'Changes need a quorum with a leader.' : 'Actions need this node.');
+    const change = {disabled: !canChange, title: reason};
+    if (overview) patch(parts.members, renderMembers(overview, change));
+    patch(parts.actions, renderActions(change, isConnected), reason && element('span', {class: 'muted'}, reason));
+  }
+
+  showActions(false);
   root.addEventListener('click', event => {
     const button = event.target.closest('button[data-action]');
     if (button?.dataset.action === 'log-in') followIfVisible();
@@ -41,10 +57,12 @@ export function open(root) {
   async function follow(signal) {
     while (!signal.aborted) {
       try {
+        charts.restart();
         await readOverviews(show, signal);
       } catch (error) {
         if (signal.aborted) return;
         patch(parts.health, renderConnectionError(error, overview));
+        showActions(false);
         if (error.code === unauthenticated) return;
       }
 
@@ -79,7 +97,7 @@ async function readOverviews(onOverview, signal) {
   };
   listen();
   try {
-    await stream('v3/actorquorum/overview', {}, overview => {
+    await stream('v3/actorquorum/overview', {history: true}, overview => {
       listen();
       onOverview(overview);
     }, AbortSignal.any([signal, silence.signal]));
@@ -93,8 +111,9 @@ async function readOverviews(onOverview, signal) {
 function act({action, id}, overview) {
   const find = memberId => (overview.members ?? []).find(member => member.id === memberId);
   const self = find(overview.node);
+  const leader = find(overview.leader);
   switch (action) {
-    case 'lead': return handOver(find(id), find(overview.leader), overview.leader === overview.node);
+    case 'lead': return handOver(find(id), leader, leader === self, leader && memberPageUrl(leader, overview));
     case 'remove': return removeMember(find(id));
     case 'add': return addMember(self?.client || 'ADDRESS');
     case 'snapshot': return takeSnapshot(self?.name || 'node');
@@ -107,8 +126,12 @@ const part = name => element('section', {class: name});
 /** Only the headline is a live region, so that screen readers do not announce the numbers that change every second. */
 const headline = (mood, text) => element('h1', {class: mood, 'aria-live': 'polite'}, text);
 
+const renderName = overview => element('p', {class: 'name muted'},
+  overview?.cluster_name && ['Cluster ', element('strong', null, element('bdi', null, overview.cluster_name))]);
+
 function renderHealth(overview) {
   return [
+    renderName(overview),
     headline(healthClasses[overview.health] ?? 'warn', overview.headline),
     element('p', null, overview.explanation),
     overview.notices && element('ul', {class: 'notices'}, overview.notices.map(notice =>
@@ -121,12 +144,13 @@ function renderConnectionError(error, overview) {
     return [headline('warn', 'Log in to see this cluster'), element('button', {class: 'primary', 'data-action': 'log-in'}, 'Log in')];
   const isRefused = error.code > 0;
   return [
+    renderName(overview),
     headline('bad', isRefused ? 'The node denied access to this page' : 'This node is not responding'),
     element('p', null, error.message),
     !isRefused && overview && element('p', {class: 'muted'},
       'The page reconnects automatically. Until then, all values below are out of date. Other nodes: ',
       (overview.members ?? []).filter(member => member.id !== overview.node && member.client)
-        .map((member, i) => [i > 0 && ', ', linkTo(member)])),
+        .map((member, i) => [i > 0 && ', ', memberLink(member, overview)])),
   ];
 }
 
@@ -153,56 +177,6 @@ function sparkline(rates) {
     svg('polygon', {points: `0,21 ${points.join(' ')} 100,21`}), svg('polyline', {points: points.join(' ')}));
 }
 
-const columns = ['Behind', 'Flush (p99)', 'Free disk', 'Store', 'Up for', 'Version', 'Max. level'];
-
-function renderMembers(overview) {
-  const members = overview.members ?? [];
-  return [
-    element('h2', null, 'Members'),
-    element('div', {class: 'wide'}, element('table', {class: 'members'},
-      element('thead', null, element('tr', null,
-        ['Name', 'Role'].map(title => element('th', {scope: 'col'}, title)),
-        columns.map(title => element('th', {scope: 'col', class: 'number'}, title)),
-        element('th', {scope: 'col'}, element('span', {class: 'hidden'}, 'Actions')))),
-      element('tbody', null, members.map(member => renderRow(member, overview))))),
-  ];
-}
-
-function renderRow(member, overview) {
-  const name = memberName(member);
-  const tag = {leader: 'accent', unreachable: 'bad', silent: 'bad', candidate: 'warn'}[member.role];
-
-  // The members respond at slightly different times, so under load some always appear to lag a little.
-  const lag = Number(member.lag ?? 0);
-  const isBehind = lag > Math.max(10, overview.requests_per_second ?? 0);
-  const cells = member.answers
-    ? [
-        isBehind ? `${count(lag)} entries` : 'no',
-        milliseconds(member.flush_p99_ms),
-        member.free_bytes ? size(member.free_bytes) : '–',
-        size(member.state_size_bytes ?? 0),
-        duration(member.uptime_ms ?? 0),
-        member.version,
-        String(member.supported_level ?? '–'),
-      ].map((text, i) => element('td', {class: 'number', 'data-label': columns[i]}, text))
-    : [element('td', {colspan: columns.length, class: 'muted'},
-      member.silent_ms ? `no answer for ${duration(member.silent_ms)}` : 'no answer')];
-  return element('tr', {'data-member': name},
-    element('th', {scope: 'row'}, member.id === overview.node ? [name, element('span', {class: 'here'}, ' this node')] : linkTo(member)),
-    element('td', null, element('span', {class: `tag ${tag ?? ''}`}, member.role)),
-    cells,
-    element('td', {class: 'buttons'},
-      member.role === 'follower' && overview.leader &&
-        element('button', {'data-action': 'lead', 'data-id': member.id}, 'Make leader'),
-      element('button', {'data-action': 'remove', 'data-id': member.id}, 'Remove')));
-}
-
-/** Returns a link to a member's page, or only its name if it has no client address. */
-function linkTo(member) {
-  const name = memberName(member);
-  return member.client ? element('a', {href: memberPageUrl(member)}, name) : name;
-}
-
 function renderElections(overview) {
   const elections = overview.elections ?? [];
   return [
@@ -217,29 +191,8 @@ function renderElections(overview) {
   ];
 }
 
-const renderActions = () => [
-  element('button', {'data-action': 'add'}, 'Add a member'),
-  element('button', {'data-action': 'snapshot'}, 'Save a snapshot'),
-  element('button', {'data-action': 'compact'}, 'Compact'),
+const renderActions = (change, isConnected) => [
+  element('button', {'data-action': 'add', ...change}, 'Add a member'),
+  element('button', {'data-action': 'snapshot', disabled: !isConnected}, 'Save a snapshot'),
+  element('button', {'data-action': 'compact', ...change}, 'Compact'),
 ];
-
-const count = value => Math.round(Number(value)).toLocaleString('en');
-
-function milliseconds(value) {
-  if (value === undefined) return '–';
-  return value < 10 ? `${value.toFixed(1)} ms` : value < 1000 ? `${Math.round(value)} ms` : `${(value / 1000).toFixed(1)} s`;
-}
-
-function size(bytes) {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  let [value, at] = [Number(bytes), 0];
-  while (value >= 1000 && at < units.length - 1) [value, at] = [value / 1024, at + 1];
-  return `${value < 10 && at > 0 ? value.toFixed(1) : Math.round(value)} ${units[at]}`;
-}
-
-function duration(ms) {
-  const seconds = Math.floor(Number(ms) / 1000);
-  if (seconds < 100) return `${seconds} s`;
-  if (seconds < 6000) return `${Math.floor(seconds / 60)} min`;
-  return seconds < 172800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86400)} days`;
-}

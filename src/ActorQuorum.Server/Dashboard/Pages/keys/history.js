@@ -1,6 +1,7 @@
 // The earlier versions of a key. The store keeps them until they are compacted, by default for an hour.
 import {element, fill} from '../dom.js';
 import {isCompacted} from '../errors.js';
+import {changeButton} from './quorum.js';
 import {readKey} from './store.js';
 import {preview, valueNode} from './values.js';
 
@@ -68,7 +69,7 @@ export function createKeyHistory(key, restore, signal) {
     const content = element('div', {class: 'content'});
     return element('li', null, element('details', {
       ontoggle: () => content.hasChildNodes()
-        || fill(content, valueNode(old.value), element('button', {onclick: () => restore(old)}, 'Restore this value')),
+        || fill(content, valueNode(old.value), changeButton({onclick: () => restore(old)}, 'Restore this value')),
     }, element('summary', null, element('span', {class: 'muted'}, `Revision ${old.revision}`), ' ', preview(old.value)), content));
   }
 }

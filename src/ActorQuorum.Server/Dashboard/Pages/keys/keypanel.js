@@ -4,6 +4,7 @@ import {editKey, removeKey} from './editing.js';
 import {createKeyHistory} from './history.js';
 import {mark} from '../live.js';
 import {nameNodes} from './names.js';
+import {changeButton} from './quorum.js';
 import {readKey} from './store.js';
 import {decodedSize, sizeText, valueNode} from './values.js';
 
@@ -22,8 +23,8 @@ export function showKey(panel, key, close, signal) {
   const history = createKeyHistory(key, old => change(editKey(shown, old.value)), signal);
   const content = element('div', {class: 'content', hidden: true},
     element('div', {class: 'toolbar'},
-      element('button', {class: 'primary', onclick: () => change(editKey(shown))}, 'Edit'),
-      element('button', {onclick: () => change(removeKey(shown))}, 'Delete')),
+      changeButton({class: 'primary', onclick: () => change(editKey(shown))}, 'Edit'),
+      changeButton({onclick: () => change(removeKey(shown))}, 'Delete')),
     value, facts, history.node);
   fill(panel,
     element('div', {class: 'toolbar title'}, title, element('button', {class: 'push', onclick: close}, 'Close')),

@@ -8,7 +8,8 @@ import {keyList, keysText} from './keylist.js';
 import {repeat, watch} from '../live.js';
 import {pageAddress, prefixEnd, folderBelow, parentFolders, fromParameter, toKey, keyText, nameNodes, toParameter} from './names.js';
 import {readableRanges} from './permissions.js';
-import {countKeys, toEntry, hasMajority, readPage, readValues} from './store.js';
+import {changeButton, followQuorum} from './quorum.js';
+import {countKeys, toEntry, readPage, readValues} from './store.js';
 
 const maxRows = 1000;
 const typingPause = 250;
@@ -16,7 +17,6 @@ const countPause = 500;
 const reconnectSeconds = 1;
 const busySeconds = 5;
 const cooldownSeconds = 30;
-const majoritySeconds = 10;
 
 /** Shows the keys in `root`. Returns a function that closes the page. */
 export function open(root, parameters) {
@@ -27,7 +27,6 @@ export function open(root, parameters) {
   let refreshKey = null;
   let reading = null;
   let busyUntil = 0;
-  let isReadable = false;
   let typing = null;
 
   const folder = parentFolders(prefix).at(-1) ?? '';
@@ -37,10 +36,8 @@ export function open(root, parameters) {
     autocomplete: 'off', spellcheck: 'false', oninput: onFilter,
   });
   const count = element('span', {class: 'muted'});
-  const state = element('span', {class: 'tag', role: 'status'});
-  const stale = element('p', {class: 'card warning', role: 'status', hidden: true},
-    'This node is not responding, or has no contact with a majority of the cluster. '
-    + 'This page is showing the last known state and is read-only.');
+  const state = element('span', {class: 'tag state', role: 'status'});
+  const stale = followQuorum(closing.signal);
   const problem = element('div', {class: 'card content', role: 'alert', hidden: true});
   const pages = element('p', {class: 'toolbar pages'});
   const list = keyList(folder, keyAddress, select);
@@ -50,18 +47,13 @@ export function open(root, parameters) {
 
   fill(root,
     element('div', {class: 'toolbar'},
-      renderBreadcrumbs(folder), filter, count, state, element('button', {class: 'push', onclick: create}, 'New key')),
+      renderBreadcrumbs(folder), filter, count, state, changeButton({class: 'push', onclick: create}, 'New key')),
     stale, problem,
     element('div', {class: 'split'}, element('section', {class: 'card', 'aria-label': 'Keys'}, list.table, pages), panel));
   show(fromParameter(parameters.get('key')));
   read();
   addEventListener('user', read, {signal: closing.signal});
   closing.signal.addEventListener('abort', () => clearTimeout(typing));
-  repeat(async signal => {
-    stale.hidden = !isReadable || await hasMajority(prefix, signal);
-    state.hidden = !stale.hidden;
-    return majoritySeconds;
-  }, closing.signal);
   return () => closing.abort();
 
   function keyAddress(key) {
@@ -78,7 +70,7 @@ export function open(root, parameters) {
   async function turn(signal) {
     try {
       const page = await readPage(prefix, from, signal);
-      problem.hidden = isReadable = true;
+      problem.hidden = true;
       fill(pages,
         from && element('a', {href: pageAddress('keys', {prefix})}, 'First page'),
         page.next && element('a', {href: pageAddress('keys', {prefix, from: page.next})}, 'Next page'),
@@ -99,7 +91,6 @@ export function open(root, parameters) {
       return isBusy ? 0 : reconnectSeconds;
     } catch (error) {
       if (signal.aborted) throw error;
-      isReadable = false;
       say(isDenied(error) ? 'refused' : 'not connected', 'warn');
       fill(problem, ...isDenied(error)
         ? [element('p', null, 'You do not have permission to read all of these keys.'), await readableRanges()]
@@ -146,7 +137,7 @@ export function open(root, parameters) {
   }
 
   function say(text, mood) {
-    state.className = `tag ${mood}`;
+    state.className = `tag state ${mood}`;
     fill(state, text);
   }
 

@@ -2,6 +2,7 @@
 import {confirm, element, fill} from '../dom.js';
 import {leaseName} from './locks.js';
 import {pageAddress, parentFolders, nameNodes} from './names.js';
+import {changeButton} from './quorum.js';
 import {ask} from './store.js';
 import {preview} from './values.js';
 
@@ -11,7 +12,7 @@ const shownKeys = 3;
 export function lockRow(lock, onChange) {
   const [holder, since, waiting, left] = [cell('Held by'), cell('Since'), cell('Waiting'), timeLeft()];
   let shown = null;
-  const revoke = element('button', {onclick: () => revokeLock(lock).then(isDone => isDone && onChange())}, 'Revoke');
+  const revoke = changeButton({onclick: () => revokeLock(lock).then(isDone => isDone && onChange())}, 'Revoke');
   return {
     node: element('tr', {'data-lock': lock.name}, element('th', {scope: 'row'}, nameNodes(lock.name)),
       holder, since, waiting, left.node, element('td', {class: 'buttons'}, revoke)),
@@ -34,7 +35,7 @@ export function lockRow(lock, onChange) {
 export function leaseRow(lease, isSelected, onChange) {
   const [keys, left] = [cell('Keys'), timeLeft()];
   let shown = null;
-  const revoke = element('button', {onclick: () => revokeLease(lease).then(isDone => isDone && onChange())}, 'Revoke');
+  const revoke = changeButton({onclick: () => revokeLease(lease).then(isDone => isDone && onChange())}, 'Revoke');
   const node = element('tr', {'aria-current': isSelected && 'true'},
     element('th', {scope: 'row', class: 'mono'}, leaseName(lease.id)), keys, left.node, element('td', {class: 'buttons'}, revoke));
   return {

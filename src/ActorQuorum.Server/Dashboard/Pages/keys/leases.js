@@ -5,6 +5,7 @@ import {leaseRow, lockRow} from './leaserows.js';
 import {repeat} from '../live.js';
 import {readLeases, readLocks} from './locks.js';
 import {createLiveRows} from './liverows.js';
+import {followQuorum} from './quorum.js';
 
 const periodSeconds = 2;
 const leasesPerSecond = 25;
@@ -23,7 +24,7 @@ export function open(root, parameters) {
   let lastRead = -Infinity;
   let reading = null;
 
-  fill(root, problem, locks.node, leases.node);
+  fill(root, followQuorum(closing.signal), problem, locks.node, leases.node);
   refresh();
   addEventListener('user', refresh, {signal: closing.signal});
   const clock = setInterval(show, 1000);

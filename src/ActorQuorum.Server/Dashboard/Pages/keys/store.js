@@ -1,10 +1,8 @@
 // Reads and changes keys through the node's gateway. Keys are strings of bytes (see names.js), values are base64.
-import {ApiError, call} from '../api.js';
+import {call} from '../api.js';
 import {explain} from '../errors.js';
 import {prefixEnd, folderBelow, parentFolders} from './names.js';
 
-const unavailable = 14;
-const timeoutMs = 8000;
 const pageSize = 200;
 const maxRequests = 20;
 
@@ -126,14 +124,3 @@ export const toEntry = found => ({
   version: Number(found.version),
   lease: found.lease ?? null,
 });
-
-/** Checks with a linearizable read whether this node can reach a majority. A permission error does not count as a failure. */
-export async function hasMajority(prefix, signal) {
-  try {
-    await call('v3/kv/range', {key: btoa(prefix || '\0'), count_only: true}, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
-    return true;
-  } catch (error) {
-    if (signal.aborted) throw error;
-    return error instanceof ApiError && error.code !== 0 && error.code !== unavailable;
-  }
-}

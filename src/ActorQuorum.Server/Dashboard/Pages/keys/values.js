@@ -1,6 +1,7 @@
 // Renders stored values, which are passed in as base64 strings. A value can be text or binary, and may be several megabytes long.
 import {fromBase64, decodeText, toBase64} from '../api.js';
 import {element, fill} from '../dom.js';
+import {withJsonView} from './json.js';
 import {toHex} from './names.js';
 
 const shortBytes = 4096;
@@ -22,10 +23,14 @@ export function preview(value) {
     : element('bdi', null, text);
 }
 
-/** Renders a value. A long value is truncated, and followed by a "Show all" button. */
+/** Renders a value. JSON gets a formatted view too. */
 export function valueNode(value) {
   const size = decodedSize(value);
-  if (size === 0) return element('p', {class: 'muted'}, 'The value is empty.');
+  return size === 0 ? element('p', {class: 'muted'}, 'The value is empty.') : withJsonView(value, size, () => storedNode(value, size));
+}
+
+/** A long value is truncated, and followed by a "Show all" button. */
+function storedNode(value, size) {
   const shown = element('pre', {class: 'value', tabindex: 0, 'aria-label': 'Value'}, formatContent(decodePrefix(value, shortBytes)));
   if (size <= shortBytes) return shown;
   const more = element('button', {onclick: () => {

@@ -1,0 +1,50 @@
+using ActorQuorum.Server.Dashboard.Wire;
+
+namespace ActorQuorum.Server.Dashboard;
+
+/// <summary>The samples of the last hour. All times count from the creation of this object. Any thread can use it.</summary>
+internal sealed class ClusterHistory(TimeProvider time)
+{
+    public const int MaxSamples = 360;
+
+    public static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan s_maxAge = MaxSamples * Period;
+
+    private readonly long _startedAt = time.GetTimestamp();
+    private readonly Lock _gate = new();
+    private readonly Queue<HistorySample> _samples = new();
+    private TimeSpan? _leaderlessSince;
+
+    public TimeSpan Now => time.GetElapsedTime(_startedAt);
+
+    /// <summary>The time since which no sample has had a leader. Null if the latest one has.</summary>
+    public TimeSpan? LeaderlessSince
+    {
+        get
+        {
+            lock (_gate) return _leaderlessSince;
+        }
+    }
+
+    public void Add(HistorySample sample)
+    {
+        lock (_gate)
+        {
+            if (_samples.Count == MaxSamples) _samples.Dequeue();
+            _samples.Enqueue(sample);
+            _leaderlessSince = sample.Leaderless ? _leaderlessSince ?? TimeSpan.FromMilliseconds(sample.AtMs) : null;
+        }
+    }
+
+    /// <summary>Returns copies of the samples after a time, with their current ages, the oldest first.</summary>
+    public List<HistorySample> ReadAfter(long atMs)
+    {
+        lock (_gate)
+        {
+            var now = (long)Now.TotalMilliseconds;
+            var after = Math.Max(atMs, now - (long)s_maxAge.TotalMilliseconds);
+            return [.. _samples.Where(each => each.AtMs > after).Select(each => new HistorySample(each) { AgeMs = now - each.AtMs })];
+        }
+    }
+}

@@ -1,0 +1,84 @@
+using System.Collections.Immutable;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Server.Dashboard.Wire;
+
+namespace ActorQuorum.Server.Dashboard;
+
+/// <summary>Turns the difference between two successive surveys into one sample for the charts.</summary>
+internal sealed class ClusterSampler
+{
+    /// <summary>A longer time between two surveys means that the node was paused. The charts show a gap instead of an average.</summary>
+    private static readonly TimeSpan s_maxPeriod = TimeSpan.FromSeconds(25);
+
+    private Dictionary<MemberId, NodeSummary> _previous = [];
+    private TimeSpan? _previousAt;
+    private long _lastLedTerm;
+
+    /// <summary>Returns the sample for the time since the previous survey, or null if there is no recent one.</summary>
+    public HistorySample? Add(NodeStatus status, long keys, ClusterSurvey survey, TimeSpan now)
+    {
+        var current = survey.Members.Where(each => each.Summary is not null).ToDictionary(each => each.Member.Id, each => each.Summary!);
+        var (previous, period) = (_previous, now - _previousAt);
+        (_previous, _previousAt) = (current, now);
+        if (!(period <= s_maxPeriod) || !current.TryGetValue(status.Self.Id, out var self)) return null;
+        var sample = new HistorySample
+        {
+            AtMs = (long)now.TotalMilliseconds,
+            StateSizeBytes = status.StateSizeBytes,
+            Keys = keys,
+            Lag = current.Values.Max(summary => summary.CommitIndex) - current.Values.Min(summary => summary.AppliedIndex),
+            LeaderChanges = CountLeaderChanges(self),
+            Leaderless = status.Leader.IsNone,
+        };
+        Dictionary<MemberId, Activity> activities = [];
+        foreach (var (id, summary) in current)
+            if (previous.TryGetValue(id, out var before) && Activity.Between(before, summary) is { } activity)
+                activities.Add(id, activity);
+
+        // Only the leader counts writes, so a total without it would be far too low.
+        if (activities.ContainsKey(sample.Leaderless ? status.Self.Id : status.Leader)) AddActivities(sample, activities.Values);
+        return sample;
+    }
+
+    private static void AddActivities(HistorySample sample, IReadOnlyCollection<Activity> members)
+    {
+        sample.RequestsPerSecond = Math.Round(members.Sum(member => member.Requests / member.Seconds), 1);
+        sample.WritesPerSecond = Math.Round(members.Sum(member => member.Writes.Sum() / member.Seconds), 1);
+        var writes = members.Select(member => member.Writes).Aggregate((sum, counts) => [.. sum.Zip(counts, (one, other) => one + other)]);
+        if (GetP99Milliseconds(writes) is { } write) sample.WriteP99Ms = write;
+        if (members.Max(member => GetP99Milliseconds(member.Flushes)) is { } flush) sample.FlushP99Ms = flush;
+    }
+
+    private static double? GetP99Milliseconds(long[] durations) =>
+        DurationBuckets.Quantile(durations, 0.99) is { } seconds ? Math.Round(seconds * 1000, 2) : null;
+
+    /// <summary>Counts the new terms that had a leader. The first leader that a node learns of is not a change.</summary>
+    private int CountLeaderChanges(NodeSummary self)
+    {
+        long[] terms = [.. self.Elections.Where(each => !each.Leader.IsNone && each.Term > _lastLedTerm).Select(each => each.Term)];
+        if (terms.Length == 0) return 0;
+        var changes = _lastLedTerm == 0 ? terms.Length - 1 : terms.Length;
+        _lastLedTerm = terms.Max();
+        return changes;
+    }
+
+    /// <summary>What one member did between two surveys.</summary>
+    private sealed record Activity(double Seconds, long Requests, long[] Writes, long[] Flushes)
+    {
+        /// <summary>Returns null if the member has restarted, because that resets its counters.</summary>
+        public static Activity? Between(NodeSummary before, NodeSummary after)
+        {
+            var activity = new Activity(
+                (after.Uptime - before.Uptime).TotalSeconds, after.Requests - before.Requests,
+                Subtract(after.WriteDurations, before.WriteDurations), Subtract(after.FlushDurations, before.FlushDurations));
+            return activity is { Seconds: > 0, Requests: >= 0 } && activity.Writes.Concat(activity.Flushes).All(count => count >= 0)
+                ? activity
+                : null;
+        }
+
+        private static long[] Subtract(ImmutableArray<long> after, ImmutableArray<long> before) =>
+            [.. after.Zip(before, (later, earlier) => later - earlier)];
+    }
+}
