@@ -26,7 +26,7 @@ public sealed class ClusterPicturesTests(Browser browser)
 
         // The charts take minutes to fill, which only the documentation needs.
         if (Pictures.AreSaved)
-            await page.WaitForFunctionAsync("document.querySelector('.plot').ariaValueMax >= 10", null, new() { Timeout = 0 });
+            await page.WaitForFunctionAsync("document.querySelector('.plot').ariaValueMax >= 9", null, new() { Timeout = 0 });
         await Pictures.TakeAsync(page, "cluster", isWholePage: true);
         await Pictures.TakeDarkAsync(page, "cluster-dark");
         await Pictures.TakeOnPhoneAsync(page, "cluster-phone");

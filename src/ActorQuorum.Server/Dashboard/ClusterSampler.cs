@@ -64,7 +64,7 @@ internal sealed class ClusterSampler
         return changes;
     }
 
-    /// <summary>What one member did between two surveys.</summary>
+    /// <summary>The work of one member between two surveys.</summary>
     private sealed record Activity(double Seconds, long Requests, long[] Writes, long[] Flushes)
     {
         /// <summary>Returns null if the member has restarted, because that resets its counters.</summary>
