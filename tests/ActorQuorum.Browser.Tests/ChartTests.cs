@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using ActorQuorum.Server.Dashboard;
 
 namespace ActorQuorum.Browser.Tests;
@@ -6,6 +7,8 @@ namespace ActorQuorum.Browser.Tests;
 [Collection(BrowserCollection.Name)]
 public sealed class ChartTests(Browser browser)
 {
+    private static readonly JsonSerializerOptions s_wire = new() { DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingDefault };
+
     [SkippableFact]
     public async Task A_page_shows_what_happened_before_it_was_opened_and_then_keeps_up()
     {
@@ -69,9 +72,7 @@ public sealed class ChartTests(Browser browser)
             leaderless = i is > 250 and <= 260,
             leader_changes = i is 261 or 300 ? 1 : 0,
         });
-        var json = JsonSerializer.Serialize(
-            new { result = new { headline = "Healthy", history } },
-            new JsonSerializerOptions { DefaultIgnoreCondition = System.Text.Json.Serialization.JsonIgnoreCondition.WhenWritingDefault });
+        var json = JsonSerializer.Serialize(new { result = new { headline = "Healthy", history } }, s_wire);
         await using var cluster = await WebCluster.StartAsync(1);
         var page = await browser.OpenAsync(
             cluster.GetPageUrl("n1"),

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
