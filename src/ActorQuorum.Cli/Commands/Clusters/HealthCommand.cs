@@ -79,7 +79,7 @@ internal static class HealthCommand
         {
             var table = Tables.Create("endpoint", state, "problem");
             foreach (var (address, problem) in results)
-                table.AddRow(new Text(address), new Text(problem is null ? "yes" : "no"), new Text(problem ?? ""));
+                table.AddRow(Markup.Escape(address), problem is null ? "yes" : "no", Markup.Escape(problem ?? ""));
             Tables.Print(table);
         }
         else
