@@ -57,7 +57,6 @@ public sealed class ComposeTests
             nodes[^1].Start();
         }
 
-        foreach (var node in nodes) await node.Process!.WaitForOutputAsync("serving clients");
         foreach (var node in nodes) await node.WaitForAsync("the health check passes", () => node.Execute(Dockerfile.HealthCheck));
         return [.. nodes];
     }

@@ -24,7 +24,9 @@ mount --rbind /proc "$root/proc"
 attach "$binaries" /opt/aq ro
 attach "$dotnet" /opt/dotnet ro
 echo /opt/dotnet >"$root/etc/dotnet/install_location"
-echo 'hosts: files' >"$root/etc/nsswitch.conf"
+printf '%s: files\n' hosts passwd group >"$root/etc/nsswitch.conf"
+printf '%s\n' root:x:0:0::/root:/bin/sh app:x:1654:1654::/home/app:/bin/sh >"$root/etc/passwd"
+install -d -o 1654 -g 1654 "$root/home/app"
 mount -t tmpfs -o mode=755 tmpfs "$root/usr/local/bin"
 ln -s /opt/aq/aq "$root/usr/local/bin/aq"
 chroot "$root" sh -c "$image_command"
