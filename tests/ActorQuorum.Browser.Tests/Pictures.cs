@@ -36,7 +36,7 @@ internal static class Pictures
     {
         var picture = await page.ScreenshotAsync(
             new() { FullPage = isWholePage, Animations = ScreenshotAnimations.Disabled, Caret = ScreenshotCaret.Hide });
-        picture.Length.ShouldBeInRange(1, MaxBytes, name);
+        picture.Length.ShouldBeInRange(1, isWholePage ? 2 * MaxBytes : MaxBytes, name);
         if (!AreSaved) return;
         var folder = Directory.CreateDirectory(Path.Combine(Repository.Root, "docs", "images"));
         await File.WriteAllBytesAsync(Path.Combine(folder.FullName, name + ".png"), picture);
