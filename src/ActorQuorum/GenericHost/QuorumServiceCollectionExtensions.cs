@@ -49,6 +49,7 @@ public static class QuorumServiceCollectionExtensions
         configure?.Invoke(builder);
         services.AddSingleton(provider => new QuorumStart(options, builder, provider));
         services.AddSingleton(provider => provider.GetRequiredService<QuorumStart>().Node);
+        FollowerProbeLogger.AddTo(services);
         services.AddSingleton<IQuorumNode>(provider => provider.GetRequiredService<QuorumNode>());
         services.AddSingleton<IHostedService>(provider => new QuorumService(provider.GetRequiredService<QuorumNode>(), builder, provider));
         return services;
