@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Hocon;
-using ActorQuorum.Text;
+using ActorQuorum.TextFiles;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;
 

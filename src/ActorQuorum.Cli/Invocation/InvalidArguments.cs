@@ -1,5 +1,5 @@
 using System.Text.Unicode;
-using ActorQuorum.Text;
+using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Cli.Invocation;
 

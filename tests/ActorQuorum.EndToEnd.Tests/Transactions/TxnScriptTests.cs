@@ -2,7 +2,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Transactions;
 using ActorQuorum.Etcd;
-using ActorQuorum.Text;
+using ActorQuorum.TextFiles;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Transactions;

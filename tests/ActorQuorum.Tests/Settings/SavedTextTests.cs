@@ -1,7 +1,7 @@
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Tests.Configuration;
-using ActorQuorum.Text;
+using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Tests.Settings;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Text;
+using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Configuration.Hocon;
 

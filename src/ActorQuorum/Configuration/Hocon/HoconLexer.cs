@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorQuorum.Text;
+using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Configuration.Hocon;
 

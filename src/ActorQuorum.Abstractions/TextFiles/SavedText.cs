@@ -1,6 +1,6 @@
 using System.Text;
 
-namespace ActorQuorum.Text;
+namespace ActorQuorum.TextFiles;
 
 /// <summary>
 /// Reads text however an editor or a shell saved it: UTF-8, UTF-16 or UTF-32, with or without a byte order mark, and with LF, CR LF or
