@@ -70,8 +70,10 @@ internal static class CommandLine
         }
 
         // Values can begin with @. By default, the parser would treat them as names of response files.
-        var parsed = Build(args.FirstOrDefault())
-            .Parse(args.Length == 0 ? ["--help"] : args, new ParserConfiguration { ResponseFileTokenReplacer = null });
+        // etcd's flags can have one dash, so -heartbeat-interval is not -h with a value.
+        var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null, EnablePosixBundling = args is not [EtcdCommand.Name, ..] };
+        var parsed = Build(args.FirstOrDefault()).Parse(args.Length == 0 ? ["--help"] : args, syntax);
+
         // A misspelled option changes the meaning of all words after it, so the parser's own errors would be misleading.
         var hasParseError = parsed.Action is ParseErrorAction;
         if (parsed.Action is not HelpWithExamples

@@ -49,8 +49,9 @@ internal static class FlagCatalog
         .. Ignored("members never check the address that a connection comes from", "peer-skip-client-san-verification?"),
         .. Ignored(
             "ActorQuorum has its own logs and metrics",
-            "logger log-package-levels enable-log-rotation? log-rotation-config-json metrics enable-pprof? warning-apply-duration "
-            + "warning-unary-request-duration enable-distributed-tracing? distributed-tracing-address distributed-tracing-service-name "
+            "logger log-output log-package-levels enable-log-rotation? log-rotation-config-json metrics enable-pprof? "
+            + "warning-apply-duration warning-unary-request-duration enable-distributed-tracing? "
+            + "distributed-tracing-address distributed-tracing-service-name "
             + "distributed-tracing-instance-id distributed-tracing-sampling-rate"),
         .. Ignored(
             "ActorQuorum does not have that feature",

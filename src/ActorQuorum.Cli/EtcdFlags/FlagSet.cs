@@ -18,6 +18,7 @@ internal sealed class FlagSet
         foreach (var value in ReadVariables(variables).ToArray().Concat(ReadArguments(arguments))) Add(value);
         if (this["config-file"] is { } file)
         {
+            if ((this["root-password"] ?? this["root-password-file"]) is { } password) throw password.Refuse(password.Flag.RefusedBecause!);
             foreach (var value in _values.Values.Where(value => value != file)) Ignore(value, "as in etcd, the file replaces all flags");
             _values.Clear();
             foreach (var value in EtcdFile.Read(file.Text, _notices)) Add(value);

@@ -46,7 +46,7 @@ internal sealed class NetworkFlags(Translation to)
     private EtcdUrl TranslateClients()
     {
         EtcdUrl[] listen = [.. Urls("listen-client-urls", DefaultClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
-        if (_flags["listen-client-urls"] is { } given && _flags["advertise-client-urls"] is null)
+        if (_flags["listen-client-urls"] is { Origin.Line: 0 } given && _flags["advertise-client-urls"] is null)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
         var advertised = Urls("advertise-client-urls", DefaultClientUrl);
         to.Set("server.listen", string.Join(',', listen.Select(url => url.Address)), listen[0].From);
@@ -93,6 +93,7 @@ internal sealed class NetworkFlags(Translation to)
                 : item)
             .Concat(advertised.Select(url => url.Host));
         var isOpen = limits.Length == 0 && ((_flags["host-whitelist"] ?? _flags["cors"]) is not null || !listen.All(url => url.IsLoopback));
+        if (limits.Length == 1) _flags.Note($"{limits[0].Source} limits both the host names and the origins of HTTP requests.");
         to.Set("server.allowed-hosts", isOpen ? "*" : string.Join(',', hosts.Distinct()), limits.FirstOrDefault());
     }
 

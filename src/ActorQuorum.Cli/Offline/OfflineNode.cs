@@ -31,7 +31,7 @@ internal sealed class OfflineNode
 
     public bool HasConfiguration(ParseResult parsed) => _configuration.HasSource(parsed);
 
-    public string? GetName(ParseResult parsed) => _configuration.GetSources(parsed).NodeName;
+    public string? GetName(ParseResult parsed) => _configuration.GetName(parsed);
 
     public NodeOptions LoadOptions(ParseResult parsed)
     {

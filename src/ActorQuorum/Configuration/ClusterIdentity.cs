@@ -13,7 +13,7 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     /// <summary>Computes the identity from <paramref name="options"/>. The ids do not depend on addresses, which can change.</summary>
     public static ClusterIdentity Create(NodeOptions options)
     {
-        if (options.Join is { } join) return Create(options, join);
+        if ((options.Join ?? options.KeptIdentity) is { } join) return Create(options, join);
         var names = options.Members.Select(member => member.Name).Order(StringComparer.Ordinal);
         var clusterId = Hash([options.ClusterName, .. names]);
         MemberInfo[] members =

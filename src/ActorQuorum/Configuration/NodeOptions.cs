@@ -86,6 +86,9 @@ public sealed record NodeOptions
     /// <summary>Logging for the <c>aq</c> command (<c>logging</c>). Other programs pass their own logger factory.</summary>
     internal LoggingOptions Logging { get; init; } = new();
 
+    /// <summary>The ids from the data directory, if they replace those that a founder computes from its settings.</summary>
+    internal ClusterJoin? KeptIdentity { get; init; }
+
     /// <summary>Problems in the configuration that the node logs when it starts.</summary>
     internal IReadOnlyList<string> Warnings { get; init; } = [];
 

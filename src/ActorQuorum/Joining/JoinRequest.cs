@@ -3,7 +3,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
 using Google.Protobuf;
 using Member = ActorQuorum.Etcd.Member;
 
@@ -15,7 +14,7 @@ internal static class JoinRequest
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The timeout for a node that has joined before. It is short because such a node only verifies the cluster id, and starts even
+    /// The timeout for a node that has started before. It is short because such a node only verifies the cluster id, and starts even
     /// if there is no response.
     /// </summary>
     private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
@@ -32,14 +31,14 @@ internal static class JoinRequest
         var prepared = options with { JoinAddresses = [] };
         if (options.JoinAddresses.Count == 0 || options.Join is not null) return prepared;
         var endpoints = string.Join(',', options.JoinAddresses);
-        ClusterJoin? previousJoin = null;
+        IdentityFile? stored = null;
         MemberListResponse answer;
         try
         {
-            previousJoin = NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options);
-            answer = await ListMembersAsync(options, tls, isFirst: previousJoin is null, cancellationToken).ConfigureAwait(false);
+            stored = StoredIdentity.Find(options);
+            answer = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
         }
-        catch (CallFailedException) when (previousJoin is not null)
+        catch (CallFailedException) when (stored is not null)
         {
             return prepared;
         }
@@ -55,13 +54,13 @@ internal static class JoinRequest
                 + $"but this release supports only level {FeatureLevel.Current}. Install the release that the members run.");
         }
 
-        if (previousJoin is not null)
+        if (stored is not null)
         {
-            return answer.Header.ClusterId == previousJoin.ClusterId
+            return answer.Header.ClusterId == stored.ClusterId
                 ? prepared
                 : throw new IOException(
                     $"{options.Name} cannot join: its data directory {options.DataDirectory} "
-                    + $"belongs to cluster {previousJoin.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}. "
+                    + $"belongs to cluster {stored.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}. "
                     + "Start it without --join and cluster.join, or give it its own data directory.");
         }
 

@@ -19,10 +19,9 @@ public sealed class EtcdCommandTests : IDisposable
         await using var second = founders.Start([.. Flags(2), "--name", "e2"]);
         await EtcdctlAsync(1, "put", "a", "1");
         var added = await EtcdctlAsync(2, "member", "add", "e3", $"--peer-urls={Peer(3)}");
-        var joiner = new WithVariables(
-            [.. added.Split('\n').Where(line => line.StartsWith("ETCD_")).Select(line => line.Replace("\"", ""))]);
+        string[] variables = [.. added.Split('\n').Where(line => line.StartsWith("ETCD_")).Select(line => line.Replace("\"", ""))];
 
-        await using (var third = joiner.Start(Flags(3)))
+        await using (var third = new WithVariables(variables).Start(Flags(3)))
         {
             await third.WaitForOutputAsync("serving clients");
             (await EtcdctlAsync(3, "get", "a")).ShouldBe("a\n1");
@@ -32,10 +31,11 @@ public sealed class EtcdCommandTests : IDisposable
 
         first.Errors.ShouldContain("ignores --snapshot-count");
 
-        // Operators often change the state to existing after the first start.
+        // Operators often change the state to existing after the first start, and add later members to the list.
         await first.DisposeAsync();
-        await using var again = founders.Start([.. Flags(1), "--name", "e1", "--initial-cluster-state=existing"]);
-        await using var thirdAgain = joiner.Start(Flags(3));
+        await using var again = new WithVariables($"ETCD_INITIAL_CLUSTER=e1={Peer(1)},e2={Peer(2)},e3={Peer(3)}")
+            .Start([.. Flags(1), "--name", "e1", "--initial-cluster-state=existing", "-heartbeat-interval=200"]);
+        await using var thirdAgain = new WithVariables([.. variables, $"ACTORQUORUM__CLUSTER__JOIN={Client(2)}"]).Start(Flags(3));
         (await EtcdctlAsync(1, "get", "a")).ShouldBe("a\n1");
         (await EtcdctlAsync(3, "get", "a")).ShouldBe("a\n1");
     }

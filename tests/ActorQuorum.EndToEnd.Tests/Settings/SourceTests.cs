@@ -70,6 +70,10 @@ public sealed class SourceTests : IDisposable
             await aq.SucceedAsync("snapshot", "save", backup, "-c", json);
         }
 
+        // A founder ignores the setting that later members need.
+        await using (var again = aq.Start("run", "-c", json, "--set", $"cluster.join={FreePorts.Client(_port, 2)}"))
+            await again.WaitForOutputAsync("serving clients");
+
         var recover = await aq.RunAsync("recover", "-c", json, "--yes");
         var restore = await aq.RunAsync("snapshot", "restore", backup, "-c", json, "--set", $"Node:DataDir={_folder.Path}/restored");
 

@@ -91,9 +91,11 @@ public sealed class SourceTests : IDisposable
             { "akka.remote.socket.tls": { "enabled": true }, "actorquorum": { "node": { "name": "aq-0" }, "cluster": { "id": "c",
               "members": [{ "Name": "aq-0", "Peer": "a:1", "Client": "a:2" }] } } }
             """;
-        var options = Read(reader, Json, "ACTORQUORUM__CLUSTER__MEMBERS__0__CLIENT=a:3", "AKKA__REMOTE__SOCKET__TLS__AUTHORITY__PATH=ca");
+        var options = Read(
+            reader, Json, "ACTORQUORUM__CLUSTER__MEMBERS__0__CLIENT=a:3", "ACTORQUORUM__CLUSTER__MEMBERS__AQ_0__PEER=a:4",
+            "AKKA__REMOTE__SOCKET__TLS__AUTHORITY__PATH=ca");
 
-        options.Members.ShouldBe([new("aq-0", "a:1", "a:3")]);
+        options.Members.ShouldBe([new("aq-0", "a:4", "a:3")]);
         options.Akka.GetBoolean("akka.remote.socket.tls.enabled").ShouldBeTrue();
         options.Akka.GetString("akka.remote.socket.tls.authority.path").ShouldBe("ca");
     }
@@ -101,6 +103,7 @@ public sealed class SourceTests : IDisposable
     [Theory]
     [InlineData("ACTORQUORUM__ELECTION__TIMOUT=1s", "variable ACTORQUORUM__ELECTION__TIMOUT: unknown key", "'election.timeout'")]
     [InlineData("ACTORQUORUM__NODE__DATA_DIR=\"/q\"", "variable ACTORQUORUM__NODE__DATA_DIR: node.data-dir", "none in a variable")]
+    [InlineData("ACTORQUORUM__SERVER__TLS__CERTIFICATE=-----BEGIN X-----\nabc", "variable ACTORQUORUM__SERVER", "not its content")]
     [InlineData("ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__ENABLE=on", "variable ACTORQUORUM__AKKA", "tls.enabled'")]
     public void An_error_names_the_variable(string variable, string start, string advice)
     {
@@ -113,6 +116,14 @@ public sealed class SourceTests : IDisposable
     public void A_variable_with_single_underscores_causes_a_warning() =>
         Read("aq", AppSettings, "ACTORQUORUM_NODE_DATA_DIR=/x", "ACTORQUORUM_NODE=n1", "ACTORQUORUM_SERVICE_HOST=a").Warnings
             .ShouldHaveSingleItem().ShouldContain("write ACTORQUORUM__NODE__DATA_DIR");
+
+    [Fact]
+    public void A_member_keeps_the_spelling_that_released_versions_chose()
+    {
+        const string Json = """{ "actorquorum": { "cluster": { "id": "c", "members": { "Db": { "peer": "a:1", "client": "a:2" } } } } }""";
+        Read("root", Json, "actorquorum__node__name=db", "actorquorum__cluster__members__db__peer=a:3").Members
+            .ShouldBe([new("db", "a:3", "a:2")]);
+    }
 
     [Fact]
     public void A_section_with_two_spellings_of_a_key_is_refused() =>

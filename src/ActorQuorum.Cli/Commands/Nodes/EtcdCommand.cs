@@ -7,8 +7,8 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Configuration.Sources;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.Joining;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Http;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
@@ -48,17 +48,27 @@ internal static class EtcdCommand
         };
         var options = NodeOptionsReader.Load(sources);
 
-        // As in etcd, the --initial flags count only at the first start. They often stay in a manifest for years.
+        // As in etcd, the --initial flags count only at the first start. Operators leave them as they are, or keep them current.
+        var stored = FindIdentity(options);
+        if (stored is not null) options = StoredIdentity.Keep(options, stored);
         var state = flags["initial-cluster-state"];
-        var joins = state?.Text == "existing" && IsNew(options);
+        var joins = state?.Text == "existing" && stored is null;
         var addresses = options.JoinAddresses.Count > 0 || !joins ? options.JoinAddresses : translation.JoinAddresses;
         if (joins && addresses.Count == 0) throw state!.Error("is existing, but --initial-cluster has no other member to join.");
         return (options with { JoinAddresses = addresses, Warnings = [.. flags.Notices, .. options.Warnings] }, sources);
     }
 
-    private static bool IsNew(NodeOptions options) =>
-        options.Storage == StorageKind.Memory || !File.Exists(Path.Combine(options.DataDirectory, IdentityFile.Name))
-        || ResetDirectory.IsResetAndEmpty(new LocalFileSystem(), options);
+    private static IdentityFile? FindIdentity(NodeOptions options)
+    {
+        try
+        {
+            return StoredIdentity.Find(options);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+        }
+    }
 
     private static async Task<int> RunAsync(string[] arguments, bool onlyChecks)
     {

@@ -41,6 +41,8 @@ internal sealed class ConfigurationOptions
     /// <summary>Whether the command line has a file or a setting.</summary>
     public bool IsGiven(ParseResult parsed) => parsed.GetValue(_files) is [_, ..] || parsed.GetValue(_settings) is [_, ..];
 
+    public string? GetName(ParseResult parsed) => parsed.GetValue(_name);
+
     /// <summary>Whether any source exists.</summary>
     public bool HasSource(ParseResult parsed) => IsGiven(parsed) || GetSources(parsed).Layers.Any(layer => layer.Count > 0);
 

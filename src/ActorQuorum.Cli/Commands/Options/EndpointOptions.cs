@@ -1,5 +1,6 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 
@@ -33,7 +34,10 @@ internal sealed class EndpointOptions(string description)
 
     private (string[] Endpoints, ConfiguredNode? Node) Find(ParseResult parsed)
     {
-        var node = _configuration.IsGiven(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
+        var isNamed = _configuration.GetName(parsed) is not null;
+        if (isNamed && !_configuration.HasSource(parsed))
+            throw new CommandFailedException(ExitCode.Usage, "-n needs --config. If it belongs to a command to run, put that after --.");
+        var node = isNamed || _configuration.IsGiven(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
         if ((parsed.GetValue(_endpoints) is [_, ..] given ? given : node?.Endpoints ?? EndpointList.FromEnvironment()) is { } endpoints)
             return (endpoints, node);
         try

@@ -10,6 +10,8 @@ internal static partial class PathCheck
 
     private static string? Explain(string path) => path switch
     {
+        // The message must not repeat a private key.
+        _ when path.Contains("-----BEGIN", StringComparison.Ordinal) => "must be the path of a file, not its content.",
         _ when path.Any(char.IsControl) =>
             $"contains a control character, because \\ starts an escape such as \\n or \\t: write \"{WithSlashes(path)}\".",
         ['"' or '\'' or '“' or '„' or '‘', .., '"' or '\'' or '”' or '“' or '’'] =>

@@ -13,8 +13,9 @@ internal sealed class KeySpelling(bool keepsCapitals)
 {
     private const string Root = ReferenceConfiguration.RootKey;
 
-    private readonly List<string> _earlierMembers = [];
-    private readonly List<string> _fileMembers = [];
+    // A member's key, and its name. They differ if it has the key "name".
+    private readonly List<(string Key, string Name)> _earlierMembers = [];
+    private readonly List<(string Key, string Name)> _fileMembers = [];
     private ObjectNode _akka = null!;
     private bool _isFile;
 
@@ -107,12 +108,17 @@ internal sealed class KeySpelling(bool keepsCapitals)
         var value = assignment.Value;
         if (separator > 0 && value is LiteralNode) (key, value) = (key[..separator], Nest(key[(separator + 1)..], value.Origin, value));
         var isVariable = !_isFile && KeyNames.IsCapitals(key) && value is ObjectNode fields && fields.Fields.Keys.All(KeyNames.IsCapitals);
-        var name = _earlierMembers.Find(earlier => earlier == key)
-            ?? _earlierMembers.Find(earlier => key.Equals(earlier, StringComparison.OrdinalIgnoreCase))
-            ?? _earlierMembers.Find(earlier => isVariable && key == earlier.ToUpperInvariant().Replace('-', '_').Replace('.', '_'))
+        var found = FindEarlier(name => name == key)
+            ?? FindEarlier(name => key.Equals(name, StringComparison.OrdinalIgnoreCase))
+            ?? FindEarlier(name => isVariable && key == name.ToUpperInvariant().Replace('-', '_').Replace('.', '_'))
             ?? (isVariable && !keepsCapitals ? key.ToLowerInvariant() : key);
-        (_isFile ? _fileMembers : _earlierMembers).Add(name);
-        return (name, value);
+        var members = _isFile ? _fileMembers : _earlierMembers;
+        members.Add((found, found));
+        var names = (value as ObjectNode)?.Fields.Where(pair => KeyNames.AreSame(pair.Key, "name")).Select(pair => pair.Value[^1].Value);
+        foreach (var name in names?.OfType<LiteralNode>() ?? []) members.Add((found, name.Value.Text));
+        return (found, value);
+
+        string? FindEarlier(Func<string, bool> isName) => _earlierMembers.Find(member => isName(member.Name)).Key;
     }
 
     /// <summary>Turns a list of members into an object with the keys 0, 1 and so on, as an IConfiguration does.</summary>

@@ -16,7 +16,7 @@ internal static class ProgramSettings
     public static SettingSources Read(IConfiguration configuration)
     {
         Setting[][] layers = configuration is IConfigurationRoot root
-            ? [.. root.Providers.Select(provider => Read(provider, []).ToArray())]
+            ? [.. root.Providers.Select(provider => Read(provider, []).Select(setting => WithShownName(root, setting)).ToArray())]
             : ReadSection(configuration);
         if (!layers.SelectMany(layer => layer).Any(one => IsKey(one.Path[0], Root) && (one.Path.Count > 1 || one.Value is not null)))
         {
@@ -40,6 +40,18 @@ internal static class ProgramSettings
             foreach (var setting in Read(provider, [.. path, child])) yield return setting;
         }
     }
+
+    /// <summary>
+    /// If providers spell a member's name differently, stored cluster ids depend on the spelling that the IConfiguration shows. That
+    /// applies only to members whose keys are in lower case, because no release accepted others.
+    /// </summary>
+    private static Setting WithShownName(IConfiguration root, Setting setting) =>
+        setting.Path is [_, _, var members, var name, _] && KeyNames.AreSame(members, "members")
+        && root.GetSection(ConfigurationPath.Combine(setting.Path.Take(3))).GetChildren()
+            .FirstOrDefault(member => member.Key.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } shown
+        && shown.GetChildren().All(key => key.Key is "peer" or "client")
+            ? setting with { Path = [.. setting.Path.Take(3), shown.Key, setting.Path[4]] }
+            : setting;
 
     /// <summary>A section hides its providers. Keys in capitals are taken for variables, which normally override files.</summary>
     private static Setting[][] ReadSection(IConfiguration configuration)

@@ -1,0 +1,32 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Joining;
+
+/// <summary>Tells whether a node has started before, and as which member.</summary>
+internal static class StoredIdentity
+{
+    /// <summary>Returns null if the node is free to found or join a cluster.</summary>
+    /// <exception cref="IOException">The data directory cannot be read.</exception>
+    public static IdentityFile? Find(NodeOptions options)
+    {
+        var files = new LocalFileSystem();
+        return options.Storage == StorageKind.Memory || !File.Exists(Path.Combine(options.DataDirectory, IdentityFile.Name))
+            || ResetDirectory.IsResetAndEmpty(files, options)
+                ? null
+                : IdentityFile.Read(files, options.DataDirectory);
+    }
+
+    /// <summary>
+    /// Lets a founder start although its list of founders or the cluster's name has changed. It then starts like a member that joined:
+    /// it learns the members from its log, and never founds a cluster.
+    /// </summary>
+    public static NodeOptions Keep(NodeOptions options, IdentityFile stored)
+    {
+        var configured = ClusterIdentity.Create(options);
+        return stored.MemberName != options.Name || stored.ConfiguredClusterId == configured.ClusterId
+            ? options
+            : options with { KeptIdentity = new(stored.ConfiguredClusterId, stored.Member, []) };
+    }
+}
