@@ -48,8 +48,7 @@ case $page in
     one_node
     start 'aq run' n4 'follows|is the leader'
     eventually has_no_learner
-    run 'member remove'
-    aq member add n4=127.0.0.1:7104 --learner ;;
+    run 'member remove' ;;
   docs/guides/elect-a-master.md)
     stub take-address.sh drop-address.sh
     start 'aq vote -m' first 'is running'
@@ -84,6 +83,37 @@ case $page in
     start csharp-2 client 'this process is a member, and finds' ;;
   docs/guides/monitor-a-cluster.md | docs/guides/use-a-lock.md | docs/reference/etcd-api.md)
     one_node ;;
+  docs/guides/move-a-cluster.md)
+    sed -i -E 's/127.0.0.1:(710|239)([123])/10.0.0.\2:\11/g' cluster.conf
+    steady_leader cluster.conf
+    aq certs -c cluster.conf >step.log
+    add_printed_tls_settings
+    export AQ_ENDPOINTS=10.0.0.1:2391,10.0.0.2:2391 AQ_CACERT=certs/ca.crt AQ_CERT=certs/user-root.crt AQ_KEY=certs/user-root.key
+    replace 'aq member update' 'eventually aq member update'
+    nodes n1 n2 n3
+    eventually aq put greeting hello
+    stop n3
+    run 'member update n3'
+    cat hocon-1 >>cluster.conf
+    start 'aq run' n3 'follows|is the leader'
+    await n3 'serving clients'
+    replace 'aq status' 'eventually aq status'
+    eventually aq get greeting --endpoints 10.0.0.4:2391
+    run 'aq status'
+    stop n1 n2 n3
+    ip address flush dev eth0
+    for i in 1 2 3; do ip address add 10.1.0.$i/24 dev eth0; done
+    cat hocon-2 >>cluster.conf
+    before 'aq run'
+    for name in n2 n3; do spawn $name "aq run -c cluster.conf -n $name"; done
+    start 'aq run' n1 'is 10.1.0.1:7101 in the configuration, but 10.0.0.1:7101 in the stored members'
+    before 'aq members'
+    for name in n1 n2 n3; do await $name 'now match the stored members'; done
+    run 'aq members' 10.1.0.3:7101
+    stop n1 n2 n3
+    sed -i /peers.dial/d cluster.conf
+    nodes n1 n3
+    eventually sh -c 'aq get greeting | grep hello' ;;
   docs/guides/protect-an-akka-cluster.md)
     skip csharp-1 'SampleTests runs the same code on three nodes'
     start csharp-2 app 'cart-7 has a book'

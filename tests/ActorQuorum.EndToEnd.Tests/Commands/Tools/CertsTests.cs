@@ -34,11 +34,26 @@ public sealed class CertsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_certificate_has_the_advertised_hosts_and_no_wildcard()
+    {
+        var config = _folder.Write(
+            "cluster.conf", "actorquorum.cluster { id = a, members.n1 { peer = \"n1.example:7101\", client = \"0.0.0.0:2391\" } }");
+
+        (await CertsAsync("-c", config, "n1=[fd00::1]")).Errors.ShouldContain("nobody dials n1 at 0.0.0.0");
+
+        using var certificate = X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Certs, "n1.crt"));
+        certificate.MatchesHostname("n1.example").ShouldBeTrue();
+        certificate.MatchesHostname("fd00::1").ShouldBeTrue();
+        certificate.MatchesHostname("0.0.0.0").ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_second_run_reuses_the_CA_and_keeps_existing_certificates()
     {
         (await CertsAsync("n1=10.0.0.1")).ExitCode.ShouldBe(0);
         var before = await File.ReadAllTextAsync(Path.Combine(Certs, "n1.crt"));
         var later = await CertsAsync("n1=10.0.0.9", "n2=10.0.0.2", "--user", "alice");
+        later.Errors.ShouldContain("n1.crt exists, but is not valid for 10.0.0.9. Delete it");
         later.Output.ShouldStartWith($"Created n2, user-alice in {Certs}.");
         (await File.ReadAllTextAsync(Path.Combine(Certs, "n1.crt"))).ShouldBe(before);
         using var authority = X509CertificateLoader.LoadCertificateFromFile(Path.Combine(Certs, "ca.crt"));

@@ -1,0 +1,98 @@
+# Runs nodes in one network scenario. AddressTests starts this script in private network, mount and process namespaces.
+# Usage: networks.sh SCENARIO FOLDER BINARIES
+set -eu
+[ $$ -eq 1 ] || { echo "This script changes the network. Run it only through AddressTests."; exit 1; }
+cd "$2"
+declare -A pids
+exec </dev/null
+trap '[ $? -eq 0 ] || tail -n 30 -- *.log' EXIT
+unset "${!AQ_@}"
+export PATH=$3:$PATH no_proxy='*' AQ_ENDPOINTS=127.0.0.1:2391
+ip link set lo up
+ip link add eth0 up type veth
+ip link set veth0 up
+for i in 1 2; do ip address add 10.0.0.$i/24 dev eth0; done
+touch hosts
+mount --bind hosts /etc/hosts
+
+fail() { echo "FAILED: $*"; exit 1; }
+eventually() { until "$@" &>step.log; do ((SECONDS < 100)) || fail "timed out: $*"; sleep 0.05; done; }
+await() { eventually grep -qF -- "$2" "$1.log"; }
+expect() { grep -qF -- "$1" step.log || fail "expected: $1"; }
+fails() { ! "${@:2}" &>step.log || fail "expected an error: ${*:2}"; expect "$1"; }
+member() { echo "actorquorum.cluster.members.$1 { peer = \"$2\", client = \"$3\" }"; }
+configure() { printf '%s\n' 'actorquorum { cluster.id = test, election.timeout = 1s }' "${@:2}" >"$1.conf"; }
+start() { : >"$1.log"; aq run -c "$1.conf" -n "$1" &>"$1.log" & pids[$1]=$!; }
+stop() { for name; do kill -9 "${pids[$name]}"; wait "${pids[$name]}" 2>/dev/null || true; done; }
+lists() { aq members -o simple --endpoints "$1" >members.log && grep -F "$2" members.log && ! grep -F //0.0.0.0 members.log; }
+
+# As in a StatefulSet: all members have the same port, names appear late, and a name can still lead to another member.
+late_and_stale_names() {
+  local members=$(for i in 1 2 3; do member n$i n$i.test:7101 127.0.0.1:239$i; done)
+  configure n1 "$members" 'akka.remote.socket.name-timeout = 0s'
+  fails 'Cannot listen for peers on n1.test:7101: the name does not resolve' aq run -c n1.conf -n n1
+  for i in 1 2 3; do configure n$i "$members" 'akka.remote.socket { name-timeout = 100s, name-check-interval = 100ms }'; done
+  start n1
+  await n1 'Cannot listen on n1.test yet: the name does not resolve'
+  echo '10.0.0.9 n1.test' >hosts
+  await n1 'the name resolves to 10.0.0.9, which this machine does not have'
+  printf '127.0.1.1 n1.test\n127.0.1.2 n3.test\n' >hosts
+  await n1 'Member n2 at n2.test:7101 cannot be reached yet: the name'
+  await n1 'the name resolves to 127.0.1.2 (Connection refused)'
+  echo '127.0.1.2 n2.test' >>hosts
+  start n2
+  await n1 'Connected to member n3 at n3.test:7101 (127.0.1.2)'
+  printf '127.0.1.%s n%s.test\n' 1 1 2 2 3 3 >hosts
+  start n3
+  await n1 'Connected to member n3 at n3.test:7101 (127.0.1.3)'
+  eventually aq put greeting hello
+}
+
+# The rule that peers need TLS depends on where the node listens, and not on what it advertises.
+listen_addresses() {
+  local local_member=$(member n1 127.0.0.1:7101 127.0.0.1:2391)
+  configure n1 "$local_member" 'actorquorum.peers.listen = "0.0.0.0:7201"'
+  fails 'Peers need TLS at 0.0.0.0:7201' aq run -c n1.conf -n n1
+  configure n1 "$local_member" 'akka.remote.socket { bind-hostname = 10.0.0.1, public-hostname = n1.test }'
+  fails 'Peers need TLS at 10.0.0.1:7101' aq run -c n1.conf -n n1
+  expect 'akka.remote.socket.public-hostname has no effect'
+  configure n1 "$(member n1 10.0.0.9:7101 127.0.0.1:2391)"
+  fails 'set peers.listen' aq run -c n1.conf -n n1
+  echo 'actorquorum.peers.listen = "127.0.0.1:7201"' >>n1.conf
+  start n1
+  eventually lists 127.0.0.1:2391 10.0.0.9:7101
+}
+
+# Each node has wildcards in its own entry, and real addresses for the other node.
+wildcards() {
+  local insecure='actorquorum.peers.insecure = true'
+  configure n1 "$insecure" "$(member n1 0.0.0.0:7101 0.0.0.0:2391)" "$(member n2 10.0.0.2:7102 10.0.0.2:2392)"
+  configure n2 "$insecure" "$(member n1 10.0.0.1:7101 10.0.0.1:2391)" "$(member n2 0.0.0.0:7102 0.0.0.0:2392)"
+  start n1
+  start n2
+  await n1 'Other machines cannot dial 0.0.0.0:2391, so n1 advertises 10.0.0.1:2391'
+  await n1 server.listen
+  eventually aq put greeting hello
+  fails 'Other members cannot dial 0.0.0.0:7103' aq member add n3=0.0.0.0:7103 --timeout 30s
+  fails 'Other members cannot dial [::]:7102' aq member update n2 --peer '[::]:7102' --timeout 30s
+
+  # The first change stores the addresses of all members.
+  add_learner() { aq member add n3=10.0.0.3:7103,0.0.0.0:2393 --learner || lists 127.0.0.1:2391 n3; }
+  eventually add_learner
+  eventually lists 127.0.0.1:2392 10.0.0.3:2393
+  eventually lists 127.0.0.1:2392 10.0.0.1:7101
+  eventually lists 127.0.0.1:2391 10.0.0.2:7102
+
+  # The stored address counts, also before the node has heard from a leader.
+  eventually aq member update n2 --peer 10.0.0.2:7102
+  stop n1 n2
+  sed -i s/10.0.0.2:7102/10.0.0.2:7202/ n1.conf
+  start n1
+  await n1 'The peer address of n2 is 10.0.0.2:7202 in the configuration, but 10.0.0.2:7102 in the stored members'
+  await n1 'lists n1, n2, but the stored members are n1, n2, n3'
+  eventually lists 127.0.0.1:2391 10.0.0.2:7102
+  await n1 'n2 (10.0.0.2:7102) cannot be reached'
+  ! grep -F 'at 10.0.0.2:7202' n1.log || fail 'n1 dialled the address in its configuration'
+}
+
+"$1"
