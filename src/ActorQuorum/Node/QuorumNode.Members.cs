@@ -3,6 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum;
@@ -67,7 +68,7 @@ public sealed partial class QuorumNode : IMembershipNode
     public Task<IReadOnlyList<MemberInfo>> UpdateAsync(
         MemberId member, MemberContact contact, CancellationToken cancellationToken = default)
     {
-        var change = new UpdateContact(member, ValidateContact(contact, isAdded: false));
+        var change = new UpdateContact(member, AdvertisedAddresses.ForChange(ValidateContact(contact, isAdded: false), Members, member));
         if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
             throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
         return ChangeMembersAsync(change, cancellationToken);
@@ -95,7 +96,7 @@ public sealed partial class QuorumNode : IMembershipNode
             throw Refused(QuorumError.TooManyMembers, $"a cluster has at most {Membership.MaxMembers} members");
         foreach (var newcomer in newcomers)
         {
-            var contact = ValidateContact(newcomer, isAdded: true);
+            var contact = AdvertisedAddresses.ForChange(ValidateContact(newcomer, isAdded: true), Members);
             if (contact.Name.Length > 0 && Members.Any(member => member.Name == contact.Name))
                 throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
             yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.PeerAddress), contact);

@@ -69,7 +69,7 @@ internal sealed class RemotePeer
     /// <summary>The connection state that was last logged. Null if none was logged.</summary>
     public bool? LoggedAsConnected { get; set; }
 
-    /// <summary>What was logged with that state: the resolved address, or why the member cannot be reached.</summary>
+    /// <summary>The last logged detail: the resolved address, or why the member cannot be reached.</summary>
     public string? LoggedDetail { get; set; }
 
     /// <summary>Whether the member is dialled by a host name.</summary>

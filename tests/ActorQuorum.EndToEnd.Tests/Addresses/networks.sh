@@ -76,7 +76,6 @@ wildcards() {
   fails 'Other members cannot dial 0.0.0.0:7103' aq member add n3=0.0.0.0:7103 --timeout 30s
   fails 'Other members cannot dial [::]:7102' aq member update n2 --peer '[::]:7102' --timeout 30s
 
-  # The first change stores the addresses of all members.
   add_learner() { aq member add n3=10.0.0.3:7103,0.0.0.0:2393 --learner || lists 127.0.0.1:2391 n3; }
   eventually add_learner
   eventually lists 127.0.0.1:2392 10.0.0.3:2393

@@ -15,6 +15,7 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
 {
     private HashSet<string> _differences = [];
     private bool _hasStarted;
+    private bool _hasCompared;
 
     public void Check(ConfigurationInUse configuration)
     {
@@ -23,14 +24,16 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         _hasStarted = true;
         if (isStart) LogWildcards();
 
-        // A joining node may replay a configuration from before it was added.
-        if (stored.Find(self) is null) return;
-        if (isStart) LogNames(stored);
+        // A joining node may replay a configuration from before it was added. A new cluster has not stored any address yet.
+        if (stored.Find(self) is null || stored.Members.All(member => member.Contact == MemberContact.Unknown)) return;
+        var isFirst = !_hasCompared;
+        _hasCompared = true;
+        if (isFirst) LogNames(stored);
         string[] differences = [.. stored.Members.SelectMany(FindDifferences)];
 
         // Later differences come from `aq member update`, so the operator expects them.
         foreach (var difference in differences.Where(difference => !_differences.Contains(difference)))
-            logger.Log(isStart ? LogLevel.Warning : LogLevel.Information, "{Difference}", difference);
+            logger.Log(isFirst ? LogLevel.Warning : LogLevel.Information, "{Difference}", difference);
         if (differences.Length == 0 && _differences.Count > 0)
             logger.LogInformation("The addresses in the configuration of {Node} now match the stored members", options.Name);
         _differences = [.. differences];
