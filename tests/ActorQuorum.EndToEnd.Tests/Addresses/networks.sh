@@ -92,6 +92,10 @@ wildcards() {
   eventually lists 127.0.0.1:2391 10.0.0.2:7102
   await n1 'n2 (10.0.0.2:7102) cannot be reached'
   ! grep -F 'at 10.0.0.2:7202' n1.log || fail 'n1 dialled the address in its configuration'
+  sed -i s/0.0.0.0:7102/10.0.0.2:7202/ n2.conf
+  start n2
+  await n2 'run `aq member update n2 --peer 10.0.0.2:7202`'
+  await n1 'Member n2 reports the peer address 10.0.0.2:7202, but this node dials 10.0.0.2:7102'
 }
 
 "$1"

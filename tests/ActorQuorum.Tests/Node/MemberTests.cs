@@ -91,6 +91,8 @@ public sealed class MemberTests
             QuorumError.NoSuchMember, () => founder.DetachAsync([.. Enumerable.Range(10, 70).Select(i => new MemberId((ulong)i))]));
         foreach (var bad in new MemberContact[] { new("no name", "a:1"), new("n5", "nowhere"), new("n5", ""), new("n5", "a:1", "b:0") })
             await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([bad]));
+        await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([new("n5", "0.0.0.0:1")]));
+        await Should.ThrowAsync<ArgumentException>(() => founder.UpdateAsync(founder.Status.Self.Id, new("", "[::]:1")));
 
         founder.Members.ShouldBe(before);
         await founder.Store.PutAsync("after", "1").InTime();
