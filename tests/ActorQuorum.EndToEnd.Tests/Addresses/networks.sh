@@ -96,6 +96,11 @@ wildcards() {
   start n2
   await n2 'run `aq member update n2 --peer 10.0.0.2:7202`'
   await n1 'Member n2 reports the peer address 10.0.0.2:7202, but this node dials 10.0.0.2:7102'
+  stop n1
+  echo 'actorquorum.peers.dial = ["n2=10.0.0.2:7202", "n9=10.0.0.9:7101"]' >>n1.conf
+  start n1
+  await n1 'peers.dial lists n9, but the members are n1, n2, n3'
+  eventually aq put greeting again
 }
 
 "$1"

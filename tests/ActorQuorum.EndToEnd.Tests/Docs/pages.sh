@@ -85,7 +85,7 @@ case $page in
     one_node ;;
   docs/guides/move-a-cluster.md)
     sed -i -E 's/127.0.0.1:(710|239)([123])/10.0.0.\2:\11/g' cluster.conf
-    steady_leader cluster.conf
+    echo 'actorquorum.election.timeout = 1s' >>cluster.conf
     aq certs -c cluster.conf >step.log
     add_printed_tls_settings
     export AQ_ENDPOINTS=10.0.0.1:2391,10.0.0.2:2391 AQ_CACERT=certs/ca.crt AQ_CERT=certs/user-root.crt AQ_KEY=certs/user-root.key

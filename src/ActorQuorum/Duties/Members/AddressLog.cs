@@ -22,7 +22,11 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         var (isStart, stored) = (!_hasStarted, configuration.Latest);
         if (!isStart && !configuration.IsCommitted) return;
         _hasStarted = true;
-        if (isStart) LogWildcards();
+        if (isStart)
+        {
+            LogWildcards();
+            LogDialAddresses();
+        }
 
         // A joining node may replay a configuration from before it was added. A new cluster has not stored any address yet.
         if (stored.Find(self) is null || stored.Members.All(member => member.Contact == MemberContact.Unknown)) return;
@@ -57,6 +61,17 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
             $"cluster.members.{options.Name}.{kind}", listenKey);
     }
 
+    private void LogDialAddresses()
+    {
+        if (options.PeerDialAddresses.Count == 0) return;
+        logger.LogInformation(
+            "{Node} dials the addresses in peers.dial instead of the stored ones: {Addresses}",
+            options.Name, string.Join(", ", options.PeerDialAddresses.Select(pair => $"{pair.Key}={pair.Value}")));
+        var names = view.Members.Select(member => member.Name).ToList();
+        foreach (var unknown in options.PeerDialAddresses.Keys.Except(names))
+            logger.LogWarning("peers.dial lists {Name}, but the members are {Members}", unknown, string.Join(", ", names));
+    }
+
     private void LogNames(Membership stored)
     {
         // The configuration of a node that joined needs to list only that node.
@@ -78,9 +93,9 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         var name = isSelf ? options.Name : view.FirstMembers.FirstOrDefault(first => first.Id == member.Id)?.Name ?? stored.Name;
         if (options.Members.FirstOrDefault(other => other.Name == name) is not { } configured) yield break;
         if (Differs(configured.PeerAddress, stored.PeerAddress))
-            yield return Describe("peer", configured.PeerAddress, stored.PeerAddress, "Members dial the stored address");
+            yield return Describe("peer", configured.PeerAddress, stored.PeerAddress, "Without peers.dial, members dial the stored one");
         if (Differs(configured.ClientAddress, stored.ClientAddress))
-            yield return Describe("client", configured.ClientAddress, stored.ClientAddress, "Clients are given the stored address");
+            yield return Describe("client", configured.ClientAddress, stored.ClientAddress, "Clients are given the stored one");
 
         string Describe(string kind, string inFile, string inLog, string effect) =>
             $"The {kind} address of {name} is {inFile} in the configuration, but {inLog} in the stored members. {effect}. "

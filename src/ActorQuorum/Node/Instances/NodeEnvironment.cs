@@ -75,6 +75,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             Contact = new(identity.Self.Name, address.Host, address.Port, BirthMs: 0),
             Peers = members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
                 .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
+            DialAddresses = options.PeerDialAddresses,
             ClusterLevel = clusterLevel,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,
