@@ -21,7 +21,7 @@ internal static class MoveLeaderCommand
             successor,
         };
         client.AddTo(command);
-        command.SetAction(async (parsed, _) =>
+        command.SetAction(async parsed =>
         {
             using var etcd = client.Connect(parsed);
             var members = (await etcd.MembersAsync(isLinearizable: true)).Members;
