@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>An address on which the server listens. It knows its setting, so that errors can say what to change.</summary>
-/// <param name="Kind">What messages call the address.</param>
+/// <param name="Kind">The name of the address in messages.</param>
 /// <param name="Text">The host:port.</param>
 /// <param name="Key">The setting that contains the address.</param>
 internal sealed record ListenAddress(string Kind, string Text, string Key)
