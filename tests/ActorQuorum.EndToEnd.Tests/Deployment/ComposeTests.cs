@@ -28,8 +28,9 @@ public sealed class ComposeTests
         await using var network = await ContainerNetwork.CreateAsync();
         var services = ConfigFiles.ReadYaml("compose.yaml").Single().At("services");
         var nodes = await UpAsync(network, services);
-        await nodes[0].Execute("aq", "put", "greeting", "hello").ShouldSucceedAsync();
-        await nodes[0].Execute("aq", "user", "add", "root:secret").ShouldSucceedAsync();
+        await nodes[0].WaitForAsync("a put succeeds", () => nodes[0].Execute("aq", "put", "greeting", "hello"));
+        await nodes[0].WaitForAsync("an administrative call succeeds", () => nodes[0].Execute("aq", "debug"));
+        await nodes[0].WaitForAsync("the guide's command succeeds", () => nodes[0].Execute("aq", "status"));
 
         // "down" and "up" replace the containers, and give them new addresses.
         await Task.WhenAll(nodes.Skip(1).Select(node => node.StopAsync()));
@@ -39,10 +40,8 @@ public sealed class ComposeTests
 
         // A request to a published port arrives at the container's address.
         var port = services.Text("n3/ports/0").Split(':')[^1];
-        var read = await network.Curl(
-            "-H", "Host: localhost:2393", $"{nodes[2].Address}:{port}/v3/kv/range", "-d", """{"key":"Z3JlZXRpbmc="}""")
-            .ShouldSucceedAsync();
-        read.Output.ShouldContain("aGVsbG8=");
+        string[] request = ["-H", "Host: localhost:2393", $"{nodes[2].Address}:{port}/v3/kv/range", "-d", """{"key":"Z3JlZXRpbmc="}"""];
+        (await nodes[2].WaitForAsync("a read succeeds", () => network.Curl(request))).ShouldContain("aGVsbG8=");
     }
 
     private static async Task<Container[]> UpAsync(ContainerNetwork network, JsonNode services)

@@ -38,16 +38,17 @@ internal sealed class Container(ContainerSpec spec, string address, string root,
             "env", "-i", "-C", spec.WorkingDirectory, "PATH=/usr/local/bin:/usr/bin:/bin", .. spec.Variables, .. command,
         ]);
 
-    /// <summary>Repeats a probe until it succeeds. Fails at once if the container's process has ended.</summary>
-    public Task WaitForAsync(string what, Func<CliProcess> probe)
+    /// <summary>Repeats a probe until it succeeds, and returns its output. Fails at once if the container's process has ended.</summary>
+    public Task<string> WaitForAsync(string what, Func<CliProcess> probe)
     {
         CliProcess? last = null;
-        return Eventually.HoldsAsync(
+        return Eventually.GetAsync(
             $"{Name}: {what}",
             async () =>
             {
                 Process!.HasExited.ShouldBeFalse(Process.ToString());
-                return (last = await CliProcess.RunAsync(probe())).ExitCode == 0;
+                last = await CliProcess.RunAsync(probe());
+                return last.ExitCode == 0 ? last.Output : null;
             },
             () => $"{last}\n{Process}");
     }

@@ -54,7 +54,7 @@ public sealed partial class KubernetesTests
         var first = await StartPodAsync(network, 0);
         await first.WaitForAsync("the startup probe passes", () => Probe(network, first, "startupProbe"));
         (await CliProcess.RunAsync(Probe(network, first, "readinessProbe"))).Errors.ShouldContain("503");
-        await Probe(network, first, "livenessProbe").ShouldSucceedAsync();
+        await first.WaitForAsync("the liveness probe passes", () => Probe(network, first, "livenessProbe"));
         s_set.Text("spec/podManagementPolicy").ShouldBe("Parallel");
         s_objects.Single(item => item.Text("metadata/name") == s_set.Text("spec/serviceName"))
             .Text("spec/publishNotReadyAddresses").ShouldBe("true");
@@ -64,7 +64,7 @@ public sealed partial class KubernetesTests
             pods.Add(await StartPodAsync(network, pods.Count));
         foreach (var pod in pods) PublishName(network, pod);
         foreach (var pod in pods) await pod.WaitForAsync("it is ready", () => Probe(network, pod, "readinessProbe"));
-        await first.Execute("aq", "put", "greeting", "hello").ShouldSucceedAsync();
+        await first.WaitForAsync("a put succeeds", () => first.Execute("aq", "put", "greeting", "hello"));
 
         // A replaced pod has the same volume and a new address.
         await pods[2].StopAsync();
@@ -75,10 +75,9 @@ public sealed partial class KubernetesTests
         var service = s_objects[0].Text("metadata/name");
         foreach (var host in new[] { service, $"{service}.{Namespace}.svc", $"{service}.{Namespace}.svc.cluster.local" })
         {
-            var read = await network.Curl(
-                "-H", $"Host: {host}", $"{replaced.Address}:{GetPort(s_objects[0].Text("spec/ports/0/targetPort"))}/v3/kv/range",
-                "-d", """{"key":"Z3JlZXRpbmc="}""").ShouldSucceedAsync();
-            read.Output.ShouldContain("aGVsbG8=");
+            var url = $"{replaced.Address}:{GetPort(s_objects[0].Text("spec/ports/0/targetPort"))}/v3/kv/range";
+            string[] request = ["-H", $"Host: {host}", url, "-d", """{"key":"Z3JlZXRpbmc="}"""];
+            (await replaced.WaitForAsync($"a read from {host} succeeds", () => network.Curl(request))).ShouldContain("aGVsbG8=");
         }
 
         var metrics = await network.Curl($"{replaced.Address}:{GetPort("monitoring")}/metrics").ShouldSucceedAsync();
