@@ -29,7 +29,7 @@ public sealed class ComposeTests
         var services = ConfigFiles.ReadYaml("compose.yaml").Single().At("services");
         var nodes = await UpAsync(network, services);
         await nodes[0].WaitForAsync("a put succeeds", () => nodes[0].Execute("aq", "put", "greeting", "hello"));
-        await nodes[0].WaitForAsync("an administrative call succeeds", () => nodes[0].Execute("aq", "debug"));
+        await nodes[0].WaitForAsync("an administrative call succeeds", () => nodes[0].Execute("aq", "debug", "n1"));
         await nodes[0].WaitForAsync("the guide's command succeeds", () => nodes[0].Execute("aq", "status"));
 
         // "down" and "up" replace the containers, and give them new addresses.
