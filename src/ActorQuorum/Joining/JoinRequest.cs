@@ -78,7 +78,10 @@ internal static class JoinRequest
         NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken)
     {
         var usesOwn = tls is null && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
-        var clients = usesOwn ? OwnCertificates.GetAuthorities(options).Select(ca => OwnCertificates.CreateClient(options, ca)) : [tls!];
+
+        // The last attempt uses TLS only for https:// addresses, because the cluster may not have TLS yet.
+        var clients = (usesOwn ? OwnCertificates.GetAuthorities(options) : [])
+            .Select(TlsClient? (authority) => OwnCertificates.CreateClient(options, authority)).Append(tls);
         var request = new MemberListRequest { Linearizable = isFirst }.ToByteString();
         CallFailedException? firstFailure = null;
         foreach (var client in clients)
