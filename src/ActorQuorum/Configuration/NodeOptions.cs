@@ -86,6 +86,9 @@ public sealed record NodeOptions
     /// <summary>Logging for the <c>aq</c> command (<c>logging</c>). Other programs pass their own logger factory.</summary>
     internal LoggingOptions Logging { get; init; } = new();
 
+    /// <summary>Whether the node stores its client address in the log, because the other members' settings may lack it.</summary>
+    internal bool ReportsClientAddress { get; init; }
+
     /// <summary>The ids from the data directory, if they replace those that a founder computes from its settings.</summary>
     internal ClusterJoin? KeptIdentity { get; init; }
 

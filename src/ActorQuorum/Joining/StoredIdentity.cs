@@ -25,8 +25,11 @@ internal static class StoredIdentity
     public static NodeOptions Keep(NodeOptions options, IdentityFile stored)
     {
         var configured = ClusterIdentity.Create(options);
+
+        // With another cluster name, the ids of the configured members are wrong too.
+        var members = configured.Self.Id == stored.Member ? configured.Members : [];
         return stored.MemberName != options.Name || stored.ConfiguredClusterId == configured.ClusterId
             ? options
-            : options with { KeptIdentity = new(stored.ConfiguredClusterId, stored.Member, []) };
+            : options with { KeptIdentity = new(stored.ConfiguredClusterId, stored.Member, members) };
     }
 }

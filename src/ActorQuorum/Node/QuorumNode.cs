@@ -76,6 +76,8 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
         }
 
         node._instruments = new(node, options.Name, services.Tally, () => node._instance.Actors);
+        if (options.ReportsClientAddress)
+            _ = ClientAddressReport.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
         return node;
     }
 

@@ -29,6 +29,9 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
     /// <summary>Raised by the ElectionActor when the members change or become known.</summary>
     public event Action? MembersChanged;
 
+    /// <summary>This node's client address in the last committed configuration, or null if the log has none.</summary>
+    public string? CommittedClientAddress { get; private set; }
+
     public IReadOnlyList<MemberInfo> Members => _members ?? FirstMembers;
 
     /// <summary>The latest configuration in the data directory at the start. It is newer than the node's settings.</summary>
@@ -127,6 +130,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = ToMemberInfos(configuration.Latest);
+        CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
 
         // A joining node may replay a configuration from before it was added. That is not a removal.
         _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);

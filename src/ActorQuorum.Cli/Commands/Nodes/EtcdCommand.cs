@@ -46,7 +46,7 @@ internal static class EtcdCommand
         {
             Layers = [translation.Settings, EnvironmentSettings.Read(variables)], VariableNames = [.. variables.Keys],
         };
-        var options = NodeOptionsReader.Load(sources);
+        var options = NodeOptionsReader.Load(sources) with { ReportsClientAddress = true };
 
         // As in etcd, the --initial flags count only at the first start. Operators leave them as they are, or keep them current.
         var stored = FindIdentity(options);

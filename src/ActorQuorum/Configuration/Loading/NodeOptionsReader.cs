@@ -85,6 +85,7 @@ public static class NodeOptionsReader
             Storage = SettingsReader.ReadStorageKind(storage),
             ClusterName = ReadClusterName(cluster),
             Members = members,
+            ReportsClientAddress = members.Any(member => member.ClientAddress.Length == 0),
             JoinAddresses = AddressReader.ReadEndpoints(cluster, "join") is var join && (isRaft || join.Length == 0)
                 ? join
                 : throw cluster.Error("join", "needs election.protocol = raft. In the constant election, nodes discover each other."),
