@@ -3,6 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using Google.Protobuf;
 using Member = ActorQuorum.Etcd.Member;
 
@@ -22,20 +23,24 @@ internal static class JoinRequest
     /// <summary>Returns the options without addresses to ask, and with <c>Join</c> set if this node joins for the first time.</summary>
     /// <param name="options">The node's settings.</param>
     /// <param name="tls">TLS for the call, or null to use the node's own certificates.</param>
+    /// <param name="refusesFounder">Whether a founder's directory is an error. Otherwise all members can share the setting.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="IOException">
     /// No member responds, or the cluster is another one, needs a newer release, or has not added this node yet.
     /// </exception>
-    public static async Task<NodeOptions> PrepareAsync(NodeOptions options, TlsClient? tls, CancellationToken cancellationToken)
+    public static async Task<NodeOptions> PrepareAsync(
+        NodeOptions options, TlsClient? tls, bool refusesFounder, CancellationToken cancellationToken)
     {
         var prepared = options with { JoinAddresses = [] };
         if (options.JoinAddresses.Count == 0 || options.Join is not null) return prepared;
         var endpoints = string.Join(',', options.JoinAddresses);
         IdentityFile? stored = null;
+        ClusterJoin? previousJoin;
         MemberListResponse answer;
         try
         {
-            stored = StoredIdentity.Find(options);
+            previousJoin = NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options);
+            stored = refusesFounder && previousJoin is null ? null : StoredIdentity.Find(options);
             answer = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
         }
         catch (CallFailedException) when (stored is not null)
@@ -56,7 +61,7 @@ internal static class JoinRequest
 
         if (stored is not null)
         {
-            return answer.Header.ClusterId == stored.ClusterId
+            return answer.Header.ClusterId == stored.ClusterId || answer.Header.ClusterId == previousJoin?.ClusterId
                 ? prepared
                 : throw new IOException(
                     $"{options.Name} cannot join: its data directory {options.DataDirectory} "

@@ -59,7 +59,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     {
         ThrowIfConstantElection(options);
         if (options.JoinAddresses.Count > 0)
-            options = await JoinRequest.PrepareAsync(options, tls: null, cancellationToken).ConfigureAwait(false);
+            options = await JoinRequest.PrepareAsync(options, tls: null, refusesFounder: false, cancellationToken).ConfigureAwait(false);
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeServices(options, loggers, builder, roles);

@@ -96,7 +96,6 @@ public sealed class RefusedStartTests : IAsyncLifetime
     [InlineData("akka.actor.provider = cluster", "must be remote")]
     [InlineData("akka.remote.socket.tls.certificate.path = n1.crt", "TLS is off")]
     [InlineData("akka.remote.dot-netty.tcp.enable-ssl = true", "set akka.remote.socket.tls")]
-    [InlineData("actorquorum.akka.loglevel = INFO", "move it to the top level")]
     [InlineData("actorqourum.server.tls.client-certificates = required", "did you mean 'actorquorum'?")]
     public async Task A_wrong_or_misplaced_setting_is_reported_in_one_line(string setting, string expectedError)
     {

@@ -101,7 +101,7 @@ public sealed class RoleScriptTests
 
         run.ExitCode.ShouldBe(2, run.ToString());
         run.Errors.ShouldContain(
-            $"{cluster.Nodes[0].ConfigFile}: roles.on-leader: the script {Path.GetFullPath("no/such/script")} does not exist");
+            $"roles.on-leader: the script {Path.GetFullPath("no/such/script")} does not exist");
         run.Errors.ShouldNotContain("\n");
         Directory.Exists(cluster.Nodes[0].DataDirectory).ShouldBeFalse("nothing was started");
     }

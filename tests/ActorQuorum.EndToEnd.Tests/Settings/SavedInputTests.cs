@@ -21,7 +21,6 @@ public sealed class SavedInputTests : IDisposable
         (await RunWithInputAsync(txn, $"txn --endpoints {cluster.Endpoints}")).Output.ShouldStartWith("SUCCESS");
         var added = await RunWithInputAsync([.. "\uFEFFgeheim\r\n"u8], $"user add root --endpoints {cluster.Endpoints}");
         added.ExitCode.ShouldBe(0, added.ToString());
-        await aq.SucceedAsync("role", "add", "root");
         await aq.SucceedAsync("user", "grant-role", "root", "root");
         await aq.SucceedAsync("auth", "enable");
 

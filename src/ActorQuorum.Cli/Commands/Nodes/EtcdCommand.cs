@@ -93,7 +93,7 @@ internal static class EtcdCommand
 
         try
         {
-            options = await ClusterJoinCheck.PrepareAsync(options with { Warnings = [] });
+            options = await ClusterJoinCheck.PrepareAsync(options with { Warnings = [] }, refusesFounder: false);
         }
         catch (CommandFailedException e) when (e.ExitCode == ExitCode.NoQuorum)
         {

@@ -82,6 +82,6 @@ internal static class RunCommand
 
         if (join is not null)
             options = options with { JoinAddresses = [join] };
-        return await NodeRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options), debug, follow);
+        return await NodeRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, refusesFounder: join is not null), debug, follow);
     }
 }
