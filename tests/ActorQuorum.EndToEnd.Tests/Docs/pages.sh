@@ -49,6 +49,8 @@ case $page in
     start 'aq run' n4 'follows|is the leader'
     eventually has_no_learner
     run 'member remove' ;;
+  docs/guides/deploy.md)
+    while ((next < ${#steps[@]})); do skip '' 'it would change this machine, and the tests in Deployment cover it'; done ;;
   docs/guides/elect-a-master.md)
     stub take-address.sh drop-address.sh
     start 'aq vote -m' first 'is running'
