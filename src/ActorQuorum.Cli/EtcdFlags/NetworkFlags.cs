@@ -21,7 +21,7 @@ internal sealed class NetworkFlags(Translation to)
         TranslatePeers(members.Values);
         foreach (var (index, (member, peer)) in members.Index())
         {
-            to.Set($"cluster.members.{index}.name", member, peer.From);
+            to.Set($"cluster.members.{index}.name", member, _flags["initial-cluster"] ?? _flags["name"]);
             to.Set($"cluster.members.{index}.peer", peer.Address, peer.From);
             to.Set($"cluster.members.{index}.client", member == name ? client.Address : null, member == name ? client.From : peer.From);
         }

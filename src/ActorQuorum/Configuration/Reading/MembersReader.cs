@@ -57,7 +57,8 @@ internal static class MembersReader
             HoconScalar { Kind: not ScalarKind.Null } scalar => scalar.Text,
             var other => throw member.KeyOrigin.Error($"the name of a member must be a string, but is {other.Describe()}."),
         };
-        if (ValidateName(name) is { } reason) throw member.KeyOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {reason}");
+        var nameOrigin = ((member.Value as HoconObject)?.Fields.GetValueOrDefault("name") ?? member).KeyOrigin;
+        if (ValidateName(name) is { } reason) throw nameOrigin.Error($"the name of a member of {UnknownKeyCheck.Members} {reason}");
         var path = $"{UnknownKeyCheck.Members}.{label}";
         if (member.Value is not HoconObject fields)
             throw member.KeyOrigin.Error($"{path} must be an object with peer and client, but is {member.Value.Describe()}.");
