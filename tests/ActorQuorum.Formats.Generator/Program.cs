@@ -5,7 +5,7 @@ using ActorQuorum.Tests.Common;
 const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
-      The scenarios are single, cluster, restore, lease, retry and vote. By default, all of them run.
+      The scenarios are single, cluster, restore, lease, retry, import and vote. By default, all of them run.
     """;
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
@@ -15,6 +15,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["restore"] = RestoreScenario.RunAsync,
     ["lease"] = LeaseScenario.RunAsync,
     ["retry"] = RetryScenario.RunAsync,
+    ["import"] = ImportScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
 };
 

@@ -1,3 +1,6 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Formats.Generator.Answers;
+using ActorQuorum.Formats.Generator.Scenarios;
 using ActorQuorum.Formats.Tests.Harness;
 
 namespace ActorQuorum.Formats.Tests;
@@ -13,6 +16,42 @@ public sealed class OfflineCommandTests
         var output = await Aq.ShouldSucceedAsync("snapshot", "restore", example.Backup, "-c", example.GetConfig("n1"));
 
         output.ShouldContain("Restore only this member");
+    }
+
+    [Theory]
+    [InlineData("--initial-cluster a=http://h:1,b=http://h:2", "has no member 'default': set --name to one of a, b")]
+    [InlineData("--name a --initial-cluster a=h:1", "needs URLs such as")]
+    [InlineData("--name a --initial-cluster http://h:1", "needs members such as")]
+    [InlineData("--name a --initial-cluster a=http://h:1,b=http://h:1", "gives h:1 to several members")]
+    [InlineData("--name a --initial-cluster a=http://h:1 --initial-advertise-peer-urls http://h:2", "has a at h:1, but")]
+    [InlineData("--name ../a", "--name must have")]
+    [InlineData("--initial-cluster-token t -c n1.conf", "both describe the cluster")]
+    [InlineData("--bump-revision -1", "--bump-revision must be between")]
+    public async Task Restore_explains_a_wrong_option_of_etcdutl(string options, string message)
+    {
+        var (exitCode, output) = await Aq.RunAsync(["snapshot", "restore", "missing.db", .. options.Split(' ')]);
+
+        exitCode.ShouldBe(ExitCode.Usage, output);
+        output.ShouldContain(message);
+    }
+
+    [Fact]
+    public async Task Restore_raises_the_revision_at_least_as_far_as_asked_and_compacts_there()
+    {
+        using var example = new Example("0.2.0/backup");
+        var saved = Gateway.Number(example["history"][0].Split(' ')[^1]);
+        string[] restore = ["snapshot", "restore", example.Backup, "--mark-compacted", "--bump-revision", "1000"];
+        await using var nodes = new ExampleNodes(example);
+
+        await Aq.ShouldSucceedAsync([.. restore, "-c", example.GetConfig("n1")]);
+
+        await nodes.StartAsync("n1");
+        await Eventually.ShouldBeAsync(nodes["n1"].IsReadyAsync, "the node serves reads");
+        await nodes["n1"].LogInAsync("root", Workload.RootPassword);
+        var read = new { key = Workload.Utf8("app/counter"), revision = saved };
+        (await Should.ThrowAsync<GatewayException>(() => nodes["n1"].CallAsync("kv/range", read))).Message.ShouldContain("compacted");
+        var current = await nodes["n1"].CallAsync("kv/range", new { read.key });
+        Gateway.Number(current["header"]!["revision"]).ShouldBeGreaterThan(saved + 1_000_000);
     }
 
     [Fact]

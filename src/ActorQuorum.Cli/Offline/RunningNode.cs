@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Solo.Wire;
@@ -25,7 +26,11 @@ internal sealed class RunningNode : IDisposable
     {
         // No lock is needed, because the file is always replaced atomically.
         _identity = IdentityFile.Read(new LocalFileSystem(), options.DataDirectory);
-        var address = options.Server.AdminAddress ?? options.Members.Single(member => member.Name == options.Name).ClientAddress;
+
+        // The advertised address may not be reachable from the node's own machine.
+        var listening = options.Server.AdminAddress ?? (options.Server.ListenAddresses is [var first, ..] ? first : null)
+            ?? options.Members.Single(member => member.Name == options.Name).ClientAddress;
+        var address = HostAndPort.Parse(listening).OrLoopback().ToString();
         _endpoint = new(
             address, Login.FromEnvironment(), options.Server.Tls is null ? null : TlsClient.Load() ?? TlsClient.Default, TlsFiles.Names);
         _inUse = inUse;

@@ -49,7 +49,7 @@ internal static class SnapshotDownload
                 PlatformCalls.FlushData(file.SafeFileHandle, part);
             }
 
-            _ = SnapshotContent.ReadAndVerify(part);
+            _ = SnapshotSummary.ReadAndVerify(part);
             File.Move(part, path);
             PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
         }

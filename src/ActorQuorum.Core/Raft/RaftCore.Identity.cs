@@ -12,6 +12,9 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     private readonly SortedDictionary<MemberId, Introduction> _introductions = [];
+
+    /// <summary>The index after which the cluster's own log begins: zero, or that of the restored data that all founders have.</summary>
+    private readonly long _seedIndex;
     private bool _isReplaced;
     private (ImmutableArray<Voter> View, ulong Fingerprint) _fingerprint = ([], 0);
 
@@ -43,7 +46,7 @@ internal sealed partial class RaftCore
     /// Whether the cluster has already been founded. A node that has heard from a leader or has log entries never founds a second
     /// cluster, even if it is contacted by former founders that were removed and then lost their disks.
     /// </summary>
-    private bool IsFoundingOver => _options.IsJoining || _isReplaced || !_lastLeader.IsNone || _log.LastIndex > 0;
+    private bool IsFoundingOver => _options.IsJoining || _isReplaced || !_lastLeader.IsNone || _log.LastIndex > _seedIndex;
 
     /// <summary>A sole member founds its cluster immediately. In a larger cluster, the members introduce themselves first.</summary>
     private void StartIdentity()

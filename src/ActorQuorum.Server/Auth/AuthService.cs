@@ -140,7 +140,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             context),
     };
 
-    /// <summary>etcd's hashes are bcrypt hashes, which members cannot verify. As in etcd, a plain password takes precedence.</summary>
+    /// <summary>Older members cannot verify a bcrypt hash from the log. As in etcd, a plain password takes precedence.</summary>
     private static void RejectHashedPassword(string password, string hashedPassword)
     {
         if (password.Length == 0 && hashedPassword.Length > 0) throw ErrorTable.HashedPassword.ToException();

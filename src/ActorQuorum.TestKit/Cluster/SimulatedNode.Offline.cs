@@ -63,8 +63,8 @@ public sealed partial class SimulatedNode
     {
         const string path = "backups/cluster.snap";
         var disk = SimulatedDisk.Restore(_simulation.Random.Next(), new Dictionary<string, byte[]> { [path] = backup });
-        var (head, _) = OfflineNodeStore.Restore(
-            disk, disk.OpenRead(path), path, _options, Machine.NewIncarnation, _simulation.Random.Next, Machine.Clock.GetUtcNow());
+        var (head, _) = new SnapshotRestore(disk, _options, Machine.NewIncarnation).RestoreAlone(
+            disk.OpenRead(path), path, _simulation.Random.Next, Machine.Clock.GetUtcNow());
         return Leave(disk, era: 1, [.. committed.Take((int)head.Index)]);
     }
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform.Files;
 
@@ -8,10 +6,7 @@ namespace ActorQuorum.DataDirectories;
 /// <summary>A node's data directory, locked by this process.</summary>
 internal sealed class DataDirectory : IDisposable
 {
-    private const string LockName = "lock";
-    private const string HolderName = "holder";
     internal const string LogName = "log";
-    private const int HolderBytes = 16;
 
     private readonly IDisposable _lock;
 
@@ -50,8 +45,9 @@ internal sealed class DataDirectory : IDisposable
     {
         if (memberName.AsSpan().ContainsAnyInRange('\0', '\x1f'))
             throw new ArgumentException("A member's name must not contain control characters.", nameof(memberName));
+        EtcdDirectory.ThrowIfFound(files, path, memberName);
         files.CreateDirectory(path);
-        IDisposable directoryLock = AcquireLock(files, path);
+        IDisposable directoryLock = DirectoryLock.Acquire(files, path);
         try
         {
             var directory =
@@ -84,7 +80,7 @@ internal sealed class DataDirectory : IDisposable
 
         if (!names.Contains(IdentityFile.Name))
             throw new DataDirectoryException($"{path} is not a data directory: it has no file {IdentityFile.Name}.");
-        IDisposable directoryLock = AcquireLock(files, path);
+        IDisposable directoryLock = DirectoryLock.Acquire(files, path);
         try
         {
             var directory = new DataDirectory(path, ReadIdentityAndCheckFormats(files, path), directoryLock);
@@ -108,20 +104,29 @@ internal sealed class DataDirectory : IDisposable
     public static void BeginEra(IFileSystem files, string path, IdentityFile identity)
     {
         identity.Write(files, path);
-        DeleteOtherEras(files, path, identity.Era);
+        EraDirectories.DeleteOthers(files, path, identity.Era);
     }
 
-    internal static bool IsLockFile(string name) => name is LockName or HolderName;
-
-    public static IDisposable AcquireLock(IFileSystem files, string path)
+    /// <summary>
+    /// Locks a directory for a restore, and creates it if necessary. Like a starting node, it ignores files that are not a node's.
+    /// </summary>
+    /// <exception cref="DataDirectoryException">The directory is locked, or has the data of a node or of etcd.</exception>
+    public static IDisposable LockUnused(IFileSystem files, string path, string memberName)
     {
-        IDisposable directoryLock = files.TryLock(Path.Combine(path, LockName)) ?? throw new DataDirectoryException(
-            $"The data directory {path} is in use by another process{DescribeHolder(files, path)}. "
-            + "Stop that process first, or give this node its own directory.") { IsInUse = true };
+        const string Advice = "Choose a new directory, or move this one away. Nothing was changed.";
+        EtcdDirectory.ThrowIfFound(files, path, memberName);
+        files.CreateDirectory(path);
+        IDisposable directoryLock = DirectoryLock.Acquire(files, path);
         try
         {
-            WriteHolder(files, path);
-            return directoryLock;
+            if (files.List(path).Contains(IdentityFile.Name))
+                throw new DataDirectoryException($"{path} is already the data directory of a node. {Advice}");
+
+            // Even without an identity file, a log may still be needed.
+            string[] found = [.. EraDirectories.FindData(files, path), .. files.List(path).Where(name => name == JoinFile.Name)];
+            return found.Length == 0
+                ? directoryLock
+                : throw new DataDirectoryException($"{path} is not empty: it has a node's data in {string.Join(" and ", found)}. {Advice}");
         }
         catch
         {
@@ -130,35 +135,16 @@ internal sealed class DataDirectory : IDisposable
         }
     }
 
+    /// <summary>Returns what to do if the configuration does not match a directory. A member's id does not depend on the others.</summary>
+    public static string GetMismatchAdvice(IdentityFile identity, MemberId configured) => identity.Member == configured
+        ? "The names in cluster.members differ from those of the first start or the restore. Restore them: they determine the cluster id. "
+            + "Change the members with `aq member add` and `aq member remove`."
+        : "Set the right node.data-dir, or restore the cluster id and members from the first start. "
+            + "After `aq snapshot restore`, use the same names as for that command.";
+
     public void Dispose() => _lock.Dispose();
 
-    private void DeleteOtherEras(IFileSystem files) => DeleteOtherEras(files, Root, Identity.Era);
-
-    /// <summary>
-    /// Deletes the previous era's files, and any files of the next era left by an interrupted switch. The directories are not removed.
-    /// </summary>
-    private static void DeleteOtherEras(IFileSystem files, string path, int era)
-    {
-        foreach (int other in (ReadOnlySpan<int>)[era - 1, era + 1])
-        {
-            if (other < 0)
-                continue;
-            DeleteFiles(files, GetLogDirectory(path, other));
-            DeleteFiles(files, GetSnapshotDirectory(path, other));
-        }
-    }
-
-    internal static void DeleteFiles(IFileSystem files, string directory)
-    {
-        try
-        {
-            foreach (string name in files.List(directory))
-                files.Delete(Path.Combine(directory, name));
-        }
-        catch (DirectoryNotFoundException)
-        {
-        }
-    }
+    private void DeleteOtherEras(IFileSystem files) => EraDirectories.DeleteOthers(files, Root, Identity.Era);
 
     private static IdentityFile ReadIdentityAndCheckFormats(IFileSystem files, string path)
     {
@@ -189,7 +175,7 @@ internal sealed class DataDirectory : IDisposable
                 $"The data directory {path} belongs to member {identity.MemberName} ({identity.Member}) "
                 + $"of cluster {identity.ConfiguredClusterId:x16}, "
                 + $"but this node is member {memberName} ({member}) of cluster {clusterId:x16}. "
-                + "Set the right node.data-dir, or restore the cluster id and members from the first start.");
+                + GetMismatchAdvice(identity, member));
         }
 
         string log = GetLogDirectory(path, identity.Era);
@@ -230,17 +216,8 @@ internal sealed class DataDirectory : IDisposable
         return value != 0 ? value : throw new InvalidOperationException("The random source returned zero twice, so it is not random.");
     }
 
-    private static bool HasLog(IFileSystem files, string log)
-    {
-        try
-        {
-            return files.List(log).Any(name => SegmentHeader.ParseFileName(name) is not null);
-        }
-        catch (DirectoryNotFoundException)
-        {
-            return false;
-        }
-    }
+    private static bool HasLog(IFileSystem files, string log) =>
+        files.ListIfExists(log).Any(name => SegmentHeader.ParseFileName(name) is not null);
 
     /// <remarks>
     /// If another era's directories contain data, the identity file may be a stale copy. The error lists those directories, because they
@@ -255,32 +232,5 @@ internal sealed class DataDirectory : IDisposable
         return new DataDirectoryException(
             $"The data directory {path} has an identity, but {log} has no log: acknowledged entries may be lost. {hint}, "
             + "or move the whole directory away and let this node join again with an empty one.");
-    }
-
-    /// <summary>
-    /// Records the process id, so that another process can report who holds the lock. The id is only a hint and is not flushed.
-    /// </summary>
-    private static void WriteHolder(IFileSystem files, string path)
-    {
-        string holder = Path.Combine(path, HolderName);
-        files.Delete(holder);
-        using IFile file = files.Open(holder, create: true);
-        string number = Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
-        file.Append(Encoding.ASCII.GetBytes(number.PadRight(HolderBytes - 1) + '\n'));
-    }
-
-    private static string DescribeHolder(IFileSystem files, string path)
-    {
-        try
-        {
-            using IFile file = files.OpenRead(Path.Combine(path, HolderName));
-            byte[] bytes = new byte[HolderBytes];
-            string text = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes)).Trim();
-            return text.Length == 0 || text.Any(digit => !char.IsAsciiDigit(digit)) ? "" : $" (PID {text})";
-        }
-        catch (IOException)
-        {
-            return "";
-        }
     }
 }

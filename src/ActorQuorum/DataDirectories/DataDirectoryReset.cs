@@ -40,7 +40,7 @@ internal static class DataDirectoryReset
             [DataDirectory.GetLogDirectory(root, identity.Era), DataDirectory.GetSnapshotDirectory(root, identity.Era)])
         {
             files.CreateDirectory(directory);
-            DataDirectory.DeleteFiles(files, directory);
+            EraDirectories.DeleteFiles(files, directory);
             files.FlushDirectory(directory);
         }
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
@@ -41,11 +42,36 @@ internal static class EraDirectories
     /// <exception cref="DataDirectoryException">The directory has data but no identity.</exception>
     public static void ThrowIfDataExists(IFileSystem files, string root)
     {
+        EtcdDirectory.ThrowIfFound(files, root, nodeName: null);
         if (FindData(files, root) is not { Count: > 0 } found) return;
         throw new DataDirectoryException(
             $"The data directory {root} has data in {string.Join(" and ", found)}, but no identity: "
             + $"the file {Path.Combine(root, IdentityFile.Name)} is missing. "
             + "Restore that file, or move the whole directory away and let this node join again with an empty one.");
+    }
+
+    /// <summary>
+    /// Deletes the previous era's files, and any files of the next era left by an interrupted switch. The directories are not removed.
+    /// </summary>
+    public static void DeleteOthers(IFileSystem files, string root, int era)
+    {
+        foreach (var other in (ReadOnlySpan<int>)[era - 1, era + 1])
+        {
+            if (other < 0) continue;
+            DeleteFiles(files, GetLogPath(root, other));
+            DeleteFiles(files, GetSnapshotPath(root, other));
+        }
+    }
+
+    /// <summary>Deletes a node's files in a directory. An operator may keep others there, such as a backup in <c>snapshots</c>.</summary>
+    public static void DeleteFiles(IFileSystem files, string directory)
+    {
+        foreach (var name in files.ListIfExists(directory))
+        {
+            var isOwn = SegmentHeader.ParseFileName(name) is not null || SnapshotFiles.ParseIndex(name) is not null
+                || Path.GetExtension(name) is SegmentFile.TempSuffix or SnapshotFiles.PartSuffix;
+            if (isOwn) files.Delete(Path.Combine(directory, name));
+        }
     }
 
     private static bool HasLog(IFileSystem files, string root, string name)
@@ -63,7 +89,7 @@ internal static class EraDirectories
     }
 
     private static bool HasSnapshot(IFileSystem files, string root, string name) =>
-        files.List(Path.Combine(root, name)).Any(file => file.EndsWith(".snap", StringComparison.Ordinal));
+        files.List(Path.Combine(root, name)).Any(file => SnapshotFiles.ParseIndex(file) is not null);
 
     private static string GetName(string name, int era) => era == 0 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{era}");
 

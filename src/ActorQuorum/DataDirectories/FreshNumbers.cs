@@ -18,6 +18,9 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     private static readonly TimeSpan s_minFallback = TimeSpan.FromSeconds(1_000_000);
     private static readonly TimeSpan s_maxAge = TimeSpan.FromDays(365);
 
+    /// <summary>The skips without a clock. Members that are restored on different machines must choose the same numbers.</summary>
+    public static FreshNumbers WithoutClock => new(DateTimeOffset.UnixEpoch);
+
     public NumberSkip Revision => CountIn(TimeSpan.TicksPerMicrosecond);
 
     public NumberSkip Term => CountIn(TimeSpan.TicksPerMillisecond);

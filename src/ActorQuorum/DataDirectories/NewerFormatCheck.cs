@@ -16,11 +16,11 @@ internal static class NewerFormatCheck
     public static void Run(IFileSystem files, string root, int era)
     {
         string snapshots = EraDirectories.GetSnapshotPath(root, era);
-        foreach (string name in List(files, snapshots).Where(name => SnapshotFiles.ParseIndex(name) is not null))
+        foreach (string name in files.ListIfExists(snapshots).Where(name => SnapshotFiles.ParseIndex(name) is not null))
             CheckSnapshot(files, Path.Combine(snapshots, name));
 
         string log = EraDirectories.GetLogPath(root, era);
-        foreach (string name in List(files, log).Where(name => SegmentHeader.ParseFileName(name) is not null))
+        foreach (string name in files.ListIfExists(log).Where(name => SegmentHeader.ParseFileName(name) is not null))
             CheckSegment(files, Path.Combine(log, name));
     }
 
@@ -56,18 +56,6 @@ internal static class NewerFormatCheck
         finally
         {
             NativeMemory.Free(buffer);
-        }
-    }
-
-    private static IReadOnlyList<string> List(IFileSystem files, string directory)
-    {
-        try
-        {
-            return files.List(directory);
-        }
-        catch (DirectoryNotFoundException)
-        {
-            return [];
         }
     }
 }

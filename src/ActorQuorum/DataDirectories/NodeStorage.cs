@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
@@ -28,7 +29,7 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>The <see cref="DataDirectory.Incarnation"/>. In-memory storage gets a new value each time it is opened.</summary>
     public ulong Incarnation { get; }
 
-    public DurableState Durable { get; }
+    public DurableState Durable { get; private set; }
 
     /// <summary>Whether the directory was reset. A reset node never bootstraps a new cluster.</summary>
     public bool IsReset { get; private init; }
@@ -39,7 +40,7 @@ internal sealed class NodeStorage : IDisposable
     public SnapshotFiles? Snapshots { get; private init; }
 
     /// <summary>Recovery messages for the node to log.</summary>
-    public IReadOnlyList<string> Notes { get; private init; } = [];
+    public IReadOnlyList<string> Notes { get; private set; } = [];
 
     /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="machine"/>.</summary>
     /// <remarks>
@@ -61,6 +62,9 @@ internal sealed class NodeStorage : IDisposable
         {
             var storage = Open(files, directory, options.Log.SegmentSizeBytes, machine);
             ThrowIfProcessorMissing(storage, directory, self.Name, machine);
+            storage.NameFounders(identity);
+            if (EtcdDirectory.Find(files, directory.Root, self.Name) is { } etcd)
+                storage.Notes = [.. storage.Notes, $"{etcd} holds the data of etcd, which this node does not use."];
             return storage;
         }
         catch
@@ -114,6 +118,18 @@ internal sealed class NodeStorage : IDisposable
             + $"Without them, the state of {name} would differ from the other members. "
             + "Start it with the same build as the others. If they no longer have the processor, "
             + "reset this node, so that it copies their state.");
+    }
+
+    /// <summary>
+    /// A restored cluster takes its members from storage, but its seed has none. The founders are then the configured members, whose
+    /// names the identity file has already confirmed.
+    /// </summary>
+    private void NameFounders(ClusterIdentity configured)
+    {
+        if (!Durable.Snapshot.IsSeed) return;
+        var founders = configured.Members.Select(member =>
+            new ClusterMember(member.Id, 0) { IsVoter = true, Contact = new(member.Name, member.PeerAddress, member.ClientAddress) });
+        Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = Membership.Empty.With(founders) } };
     }
 
     /// <summary>Unlocks the directory. It does not close the log, which the log writer owns.</summary>

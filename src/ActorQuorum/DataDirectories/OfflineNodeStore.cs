@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
@@ -38,6 +37,8 @@ internal sealed class OfflineNodeStore : IDisposable
         if (options.Storage == StorageKind.Memory)
             throw new DataDirectoryException($"{options.Name} stores nothing on disk (storage = memory). Restart it instead.");
 
+        EtcdDirectory.ThrowIfFound(files, options.DataDirectory, options.Name);
+
         // If the node joined an existing cluster, that cluster assigned its ids. They are not in the configuration.
         ClusterJoin? joined = JoinFile.Read(files, options.DataDirectory);
         ClusterIdentity configured = ClusterIdentity.Create(options with { Join = joined });
@@ -52,7 +53,8 @@ internal sealed class OfflineNodeStore : IDisposable
         throw new DataDirectoryException(
             $"The data directory {options.DataDirectory} belongs to member {identity.MemberName} ({identity.Member}) "
             + $"of cluster {identity.ConfiguredClusterId:x16}, but the configuration specifies "
-            + $"member {configured.Self.Name} ({configured.Self.Id}) of cluster {configured.ClusterId:x16}.");
+            + $"member {configured.Self.Name} ({configured.Self.Id}) of cluster {configured.ClusterId:x16}. "
+            + DataDirectory.GetMismatchAdvice(identity, configured.Self.Id));
     }
 
     /// <summary>
@@ -94,50 +96,9 @@ internal sealed class OfflineNodeStore : IDisposable
             Era = Identity.Era + 1,
             IsReset = false,
         };
-        MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now);
+        ReadOnlyMemory<byte> skip = SkipCommand.Encode(new FreshNumbers(now).Revision);
+        MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip]);
         return identity;
-    }
-
-    /// <summary>
-    /// Creates a data directory from a snapshot, and closes the snapshot file. The directory must be empty or missing. The node becomes
-    /// a single-node cluster with a new cluster id, a higher term and a higher revision. Other members can be added afterwards.
-    /// </summary>
-    public static (SnapshotHeader Head, IdentityFile Identity) Restore(
-        IFileSystem files, IFile snapshot, string path, NodeOptions options,
-        Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
-    {
-        var machine = new KeyValueStore();
-        SnapshotHeader head = ReadAndVerify(snapshot, path, machine);
-        files.CreateDirectory(options.DataDirectory);
-        using IDisposable directoryLock = DataDirectory.AcquireLock(files, options.DataDirectory);
-        if (files.List(options.DataDirectory).Contains(IdentityFile.Name))
-        {
-            throw new DataDirectoryException(
-                $"{options.DataDirectory} is already the data directory of a node. "
-                + "Choose a new directory, or move this one away. Nothing was changed.");
-        }
-
-        // Never overwrite a non-empty directory. Even without an identity file, it may contain a log that is still needed.
-        if (files.ListDirectories(options.DataDirectory).Count > 0 || !files.List(options.DataDirectory).All(DataDirectory.IsLockFile))
-        {
-            throw new DataDirectoryException(
-                $"{options.DataDirectory} is not empty, and may contain a node's log. "
-                + "Choose a new directory, or move this one away. Nothing was changed.");
-        }
-
-        ClusterIdentity configured = ClusterIdentity.Create(options);
-        var identity = new IdentityFile(
-            DataDirectory.NextNonZero(newClusterId), configured.Self.Id, configured.Self.Name, DataDirectory.NextNonZero(newIncarnation))
-        {
-            Era = 1, ConfiguredClusterId = configured.ClusterId,
-        };
-        var durable = new DurableState(HardState.Initial, [])
-        {
-            Base = new LogBase(head.Metadata.Index, head.Metadata.Term, IsReset: false), Snapshot = head.Metadata,
-        };
-        var stored = new StoredState(machine, durable) { SavedAt = head.Created };
-        MakeSoloDirectory(files, options.DataDirectory, identity, configured.Self, stored, options.Log.SegmentSizeBytes, now);
-        return (head, identity);
     }
 
     private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
@@ -149,22 +110,12 @@ internal sealed class OfflineNodeStore : IDisposable
         },
         _segmentSizeBytes);
 
-    /// <summary>Reads a snapshot. Because it was copied from elsewhere, its hash is verified in addition to the checksums.</summary>
-    private static SnapshotHeader ReadAndVerify(IFile file, string path, KeyValueStore machine)
-    {
-        using var reader = new SnapshotReader(file, path, withHash: true);
-        IStateRestore restore = machine.BeginRestore();
-        restore.Read(reader);
-        reader.Finish();
-        restore.Install();
-        return reader.Header;
-    }
-
     public void Dispose() => _directory.Dispose();
 
-    private static void MakeSoloDirectory(
+    /// <summary>Writes a new era in which the node is a cluster of one. Its log ends with the commands that skip revisions.</summary>
+    public static void MakeSoloDirectory(
         IFileSystem files, string root, IdentityFile identity, MemberInfo self, StoredState stored,
-        long segmentSizeBytes, DateTimeOffset now)
+        long segmentSizeBytes, DateTimeOffset now, IEnumerable<ReadOnlyMemory<byte>> commands)
     {
         DurableState soloState = ClusterOfOne.Create(
             stored.Durable,
@@ -177,8 +128,8 @@ internal sealed class OfflineNodeStore : IDisposable
         (long index, long term) = (soloState.LastIndex, soloState.State.Term);
         int level = CommandSet.Current.Levels[CommandKind.SkipRevisions];
         Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
-        Entry skip = new(index + 2, term, EntryKind.Command, SkipCommand.Encode(new FreshNumbers(now, stored.SavedAt).Revision));
-        soloState = soloState with { Entries = [.. soloState.Entries, raise, skip] };
+        IEnumerable<Entry> rest = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
+        soloState = soloState with { Entries = [.. soloState.Entries, raise, .. rest] };
         DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now);
     }
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
@@ -36,7 +37,7 @@ internal static class ResetDirectory
     }
 
     private static bool WasReset(IFileSystem files, string directory) =>
-        ListFiles(files, directory).Contains(IdentityFile.Name) && IdentityFile.Read(files, directory).IsReset;
+        files.ListIfExists(directory).Contains(IdentityFile.Name) && IdentityFile.Read(files, directory).IsReset;
 
     private static bool IsEmpty(IFileSystem files, DataDirectory directory, long segmentSizeBytes)
     {
@@ -50,18 +51,6 @@ internal static class ResetDirectory
             SegmentSizeBytes = segmentSizeBytes,
         }, out var recovered);
         var isEmpty = recovered.Groups.Values.All(group => group is { LastIndex: 0, State.Proven: false });
-        return isEmpty && ListFiles(files, directory.SnapshotDirectory).All(name => !name.EndsWith(".snap", StringComparison.Ordinal));
-    }
-
-    private static IReadOnlyList<string> ListFiles(IFileSystem files, string directory)
-    {
-        try
-        {
-            return files.List(directory);
-        }
-        catch (DirectoryNotFoundException)
-        {
-            return [];
-        }
+        return isEmpty && files.ListIfExists(directory.SnapshotDirectory).All(name => SnapshotFiles.ParseIndex(name) is null);
     }
 }

@@ -29,8 +29,14 @@ internal sealed class KeyValueCapture(KeyValueView view, IEnumerable<Action<ISna
     /// <summary>The first byte of a state that ends with write sessions and idempotency keys.</summary>
     public const byte FormatWithWrites = 6;
 
+    /// <summary>
+    /// The first byte of a state with password hashes from etcd. Earlier releases refuse it, instead of rejecting those users' logins.
+    /// </summary>
+    public const byte FormatWithBcrypt = 7;
+
     private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
     private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
+    private readonly bool _hasBcrypt = view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;
     private Action? _onDisposed = onDisposed;
     private KeyVersion? _next;
     private IEnumerator<Action<ISnapshotSink>>? _writes;
@@ -73,6 +79,7 @@ internal sealed class KeyValueCapture(KeyValueView view, IEnumerable<Action<ISna
                 sink.WriteId(0);
                 view.Auth.WriteTo(sink);
                 view.Alarms.WriteTo(sink);
+                if (_hasBcrypt) sink.WriteNumber(writes is null ? 0 : 1);
                 if ((_writes = writes?.GetEnumerator()) is null) return false;
             }
             else
@@ -99,7 +106,7 @@ internal sealed class KeyValueCapture(KeyValueView view, IEnumerable<Action<ISna
         var hasLevel = view.Level > FeatureLevel.Initial;
         var hasGaps = HasLeaseTimes || !view.Gaps.All.IsEmpty;
         var format = HasLeaseTimes ? FormatWithLeaseTimes : hasGaps ? FormatWithGaps : hasLevel ? Format : FormatWithoutLevel;
-        sink.Write([writes is null ? format : FormatWithWrites]);
+        sink.Write([_hasBcrypt ? FormatWithBcrypt : writes is null ? format : FormatWithWrites]);
         if (hasLevel) sink.WriteNumber(view.Level);
         sink.WriteNumber(view.Revision);
         sink.WriteNumber(view.Compacted - CompactedRevision.None);

@@ -11,7 +11,7 @@ namespace ActorQuorum.StateMachine;
 internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
 {
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = KeyValueCapture.FormatWithWrites;
+    public const byte NewestFormat = KeyValueCapture.FormatWithBcrypt;
 
     /// <summary>The first format with leases, users and alarms.</summary>
     private const byte FormatWithLeases = 2;
@@ -87,7 +87,10 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
             _alarms = AlarmSet.ReadFrom(source);
         }
 
-        if (head.Format >= KeyValueCapture.FormatWithWrites) _writes = PastWrites.ReadFrom(source);
+        var hasWrites = head.Format < KeyValueCapture.FormatWithBcrypt
+            ? head.Format == KeyValueCapture.FormatWithWrites
+            : source.ReadNumber() != 0;
+        if (hasWrites) _writes = PastWrites.ReadFrom(source);
         var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted) { Gaps = gaps };
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
     }

@@ -6,7 +6,7 @@ namespace ActorQuorum.StateMachine;
 /// </content>
 internal sealed partial class KeyValueStore
 {
-    private const int LeaseBytes = 250;
+    public const int LeaseBytes = 250;
 
     /// <summary>A compaction must be able to free at least 1/32 of the quota, so that compactions stay infrequent.</summary>
     private const int MinGainDivisor = 32;

@@ -15,15 +15,24 @@ internal sealed class RealEtcd : IAsyncDisposable
 
     public string ClientAddress => FreePorts.Client(_basePort, 1);
 
+    public string DataDirectory => Path.Combine(_folder.Path, "data");
+
     public async Task StartAsync()
     {
         var (client, peer) = ($"http://{ClientAddress}", $"http://{FreePorts.Peer(_basePort, 1)}");
         _process = CliProcess.StartProgram(
             Program!,
-            $"--name=real", $"--data-dir={Path.Combine(_folder.Path, "data")}",
+            $"--name=real", $"--data-dir={DataDirectory}",
             $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", $"--initial-cluster=real={peer}");
         await _process.WaitForOutputAsync("ready to serve client requests");
+    }
+
+    /// <summary>Stops etcd cleanly, so that its database has all writes.</summary>
+    public async Task StopAsync()
+    {
+        await CliProcess.RunAsync(CliProcess.StartProgram("sh", "-c", $"kill {_process!.Id}"));
+        await _process.WaitForExitAsync();
     }
 
     public override string ToString() => _process?.ToString() ?? "etcd was not started";

@@ -216,9 +216,8 @@ public sealed class OfflineNodeStoreTests
         var disk = new SimulatedDisk(1);
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: 3, clusterId: 0xBEEF), Expected(9));
 
-        (SnapshotHeader head, IdentityFile identity) = OfflineNodeStore.Restore(
-            disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
-            () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch);
+        (SnapshotHeader head, IdentityFile identity) = new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
+            disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch);
         (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFEUL));
         using (NodeStorage storage = Open(disk, out KeyValueStore machine))
         {
@@ -229,25 +228,22 @@ public sealed class OfflineNodeStoreTests
             SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(9)));
         }
 
-        Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Restore(
-                disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
-                () => 0x555, () => 0xCAFF, DateTimeOffset.UnixEpoch))
+        Should.Throw<DataDirectoryException>(() => new SnapshotRestore(disk, s_options, () => 0x555).RestoreAlone(
+                disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFF, DateTimeOffset.UnixEpoch))
             .Message.ShouldContain("is already the data directory of a node");
     }
 
     [Theory]
-    [InlineData("data/log/0000000000000001.wal")]
+    [InlineData("data/log/0000000000000002.wal")]
     [InlineData("data/snapshots/0000000000000005.snap")]
     [InlineData("data/joined")]
-    [InlineData("data/notes.txt")]
     public void A_snapshot_is_not_restored_over_leftover_files(string leftover)
     {
         var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [leftover] = [1, 2, 3] });
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41), Expected(9));
 
-        Should.Throw<DataDirectoryException>(() => OfflineNodeStore.Restore(
-                disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options,
-                () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch))
+        Should.Throw<DataDirectoryException>(() => new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
+                disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch))
             .Message.ShouldContain("is not empty");
         disk.Bytes(leftover).ToArray().ShouldBe([1, 2, 3]);
         disk.List(Home).ShouldNotContain(IdentityFile.Name);
@@ -260,8 +256,8 @@ public sealed class OfflineNodeStoreTests
         SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41), Expected(9));
         disk.FlipBit("backup/a.snap", 200);
 
-        Should.Throw<SnapshotDamagedException>(() => OfflineNodeStore.Restore(
-            disk, disk.Open("backup/a.snap", create: false), "backup/a.snap", s_options, () => 1, () => 1, DateTimeOffset.UnixEpoch));
+        Should.Throw<SnapshotDamagedException>(() => new SnapshotRestore(disk, s_options, () => 1).RestoreAlone(
+            disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 1, DateTimeOffset.UnixEpoch));
         disk.FilesUnder(Home).ShouldBeEmpty();
     }
 

@@ -124,7 +124,7 @@ public sealed class PartialLossTests
     {
         var disk = new SimulatedDisk(1);
         disk.CreateDirectory(Home);
-        DataDirectory.AcquireLock(disk, Home).Dispose();
+        DirectoryLock.Acquire(disk, Home).Dispose();
 
         using NodeStorage storage = Open(disk);
 

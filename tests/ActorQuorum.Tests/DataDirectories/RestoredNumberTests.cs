@@ -88,7 +88,7 @@ public sealed class RestoredNumberTests
     {
         var disk = new SimulatedDisk(1);
         SnapshotRig.Write(disk, Backup, SnapshotRig.Head(41, source.Term) with { Created = savedAt }, source.Store);
-        OfflineNodeStore.Restore(disk, disk.OpenRead(Backup), Backup, s_options, () => 1, () => 2, now);
+        new SnapshotRestore(disk, s_options, () => 1).RestoreAlone(disk.OpenRead(Backup), Backup, () => 2, now);
         var store = new KeyValueStore();
         using var storage = NodeStorage.Open(disk, s_options, ClusterIdentity.Create(s_options), () => 3, store);
         storage.Log.Dispose();

@@ -83,8 +83,8 @@ public sealed class DamagedSnapshotTests
         }
     }
 
-    private static void Restore(SimulatedDisk disk) => OfflineNodeStore.Restore(
-        disk, disk.Open(Backup, create: false), Backup, s_options, () => 0x444, () => 0xCAFE, DateTimeOffset.UnixEpoch);
+    private static void Restore(SimulatedDisk disk) => new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
+        disk.Open(Backup, create: false), Backup, () => 0xCAFE, DateTimeOffset.UnixEpoch);
 
     /// <summary>The files of a node after nine entries and a snapshot of them.</summary>
     private static IReadOnlyDictionary<string, byte[]> CreateNodeImage(bool isCompacted)

@@ -66,12 +66,13 @@ internal sealed class MembershipHistory(Membership founding)
         if (_configurations[0].Index == 0) _configurations[0] = (0, membership);
     }
 
-    /// <summary>Starts a new history with the configuration in a snapshot.</summary>
+    /// <summary>Starts a new history with the configuration in a snapshot. After a seed, the founding configuration applies.</summary>
     public void Restart(SnapshotMetadata metadata)
     {
-        var membership = metadata.Membership.Members.IsEmpty ? _configurations[0].Membership : metadata.Membership;
+        var hasNone = metadata.IsSeed || metadata.Membership.Members.IsEmpty;
+        var membership = hasNone ? _configurations[0].Membership : metadata.Membership;
         _configurations.Clear();
-        _configurations.Add((metadata.Index, membership));
+        _configurations.Add((metadata.IsSeed ? 0 : metadata.Index, membership));
         _compactedFounders = metadata.Founding;
     }
 

@@ -17,6 +17,11 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
 {
     public static SnapshotMetadata None { get; } = new(0, 0, Membership.Empty, []);
 
+    /// <summary>
+    /// Whether the snapshot is the restored data that a new cluster begins with. It precedes the founding, so it binds no member.
+    /// </summary>
+    public bool IsSeed => Index > 0 && Founding.IsEmpty && Membership.Members.All(member => member.Incarnation == 0);
+
     /// <summary>Returns the metadata after applying <paramref name="entries"/>, which must directly follow <see cref="Index"/>.</summary>
     public SnapshotMetadata After(ReadOnlySpan<Entry> entries)
     {

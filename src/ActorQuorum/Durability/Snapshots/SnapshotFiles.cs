@@ -12,8 +12,9 @@ internal sealed record SnapshotFile(string Path, SnapshotHeader Header, long Siz
 /// </summary>
 internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong clusterId)
 {
+    public const string PartSuffix = ".part";
+
     private const string Suffix = ".snap";
-    private const string PartSuffix = ".part";
     private const int Digits = 16;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _readers = [];

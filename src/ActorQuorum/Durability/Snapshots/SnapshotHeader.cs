@@ -56,7 +56,13 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
     {
         Span<byte> start = stackalloc byte[FixedBytes];
         if (file.Read(0, start) < start.Length || !start.StartsWith(Magic))
-            throw new SnapshotDamagedException(path, 0, "it is not a snapshot");
+        {
+            var isArchive = start is [0x1f, 0x8b, ..] or [(byte)'P', (byte)'K', 3, 4, ..] or [0x28, 0xb5, 0x2f, 0xfd, ..];
+            throw isArchive
+                ? new SnapshotRefusedException(path, "it is compressed. Unpack it first")
+                : new SnapshotDamagedException(path, 0, "it is not a snapshot");
+        }
+
         int size = BinaryPrimitives.ReadInt32LittleEndian(start[12..]);
         if (size < FixedBytes + CrcBytes || size > MaxBytes)
             throw new SnapshotDamagedException(path, 12, $"its header has an invalid length of {size} bytes");

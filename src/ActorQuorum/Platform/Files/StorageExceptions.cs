@@ -56,3 +56,7 @@ internal sealed class SnapshotDamagedException : Storage.SnapshotDamagedExceptio
         Problem = problem;
     }
 }
+
+/// <summary>Thrown when a snapshot may be intact, but exceeds a limit or needs another option. Nothing was changed.</summary>
+internal sealed class SnapshotRefusedException(string file, string problem)
+    : IOException($"The snapshot {file} cannot be used: {problem}. Nothing was changed.");

@@ -32,7 +32,7 @@ internal sealed partial class AuthState
 
     private static AuthUser WithoutRole(AuthUser user, string role) => user with { Roles = user.Roles.Remove(role) };
 
-    private static bool IsValidInterval(KeyInterval interval) =>
+    public static bool IsValidInterval(KeyInterval interval) =>
         !interval.Start.IsEmpty
         && (interval.IsSingle || interval.IsOpen || interval.Start.Span.SequenceCompareTo(interval.RangeEnd.Span) < 0);
 

@@ -29,20 +29,21 @@ internal sealed partial class AuthState
     {
         try
         {
-            var stored = StoredAuth.Parser.ParseFrom(source.ReadBytes(source.ReadNumber(), "the list of users"));
-            return new(
-                stored.Enabled,
-                stored.Revision,
-                stored.TokenKey.Memory,
-                Initial.Users.AddRange(stored.Users.Select(user => KeyValuePair.Create(user.Name, Restore(user)))),
-                Initial.Roles.AddRange(stored.Roles.Select(role =>
-                    KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)])))));
+            return From(StoredAuth.Parser.ParseFrom(source.ReadBytes(source.ReadNumber(), "the list of users")));
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException)
         {
             throw source.Damaged($"its users and roles cannot be read: {e.Message}");
         }
     }
+
+    public static AuthState From(StoredAuth stored) => new(
+        stored.Enabled,
+        stored.Revision,
+        stored.TokenKey.Memory,
+        Initial.Users.AddRange(stored.Users.Select(user => KeyValuePair.Create(user.Name, Restore(user)))),
+        Initial.Roles.AddRange(stored.Roles.Select(role =>
+            KeyValuePair.Create(role.Name, new AuthRole(role.Name, [.. role.Permissions.Select(ToPermission)])))));
 
     public static StoredPermission Store(KeyPermission permission) => new()
     {

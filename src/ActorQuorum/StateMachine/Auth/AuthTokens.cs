@@ -98,7 +98,9 @@ internal sealed class AuthTokens(TimeProvider time)
             CallerKind.User,
             Encoding.UTF8.GetString(content[NameOffset..]),
             BinaryPrimitives.ReadInt64LittleEndian(content[RevisionOffset..]));
-        if (auth.FindUser(caller, out var user) is not null) return null;
+
+        // A user without a password never gets a token, and has no secret hash that would protect the signature.
+        if (auth.FindUser(caller, out var user) is not null || user.PasswordHash.IsEmpty) return null;
         Span<byte> signature = stackalloc byte[SignatureBytes];
         Sign(auth, user, content, signature);
         if (!CryptographicOperations.FixedTimeEquals(signature, bytes.AsSpan(^SignatureBytes..))) return null;

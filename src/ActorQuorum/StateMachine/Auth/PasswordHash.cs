@@ -12,6 +12,7 @@ namespace ActorQuorum.StateMachine.Auth;
 /// byte 5…20   salt
 /// byte 21…52  hash
 /// </code>
+/// A user from a snapshot of etcd has a <see cref="BcryptHash"/> instead, until the password changes.
 /// </summary>
 internal static class PasswordHash
 {
@@ -38,6 +39,7 @@ internal static class PasswordHash
     /// <summary>Verifies a password. An empty hash never matches, but takes just as long to check.</summary>
     public static bool Matches(string password, ReadOnlySpan<byte> hash)
     {
+        if (BcryptHash.ReadCost(hash) <= BcryptHash.MaxCost) return BcryptHash.Matches(password, hash);
         var isWellFormed = hash.Length == HashOffset + HashBytes && hash[0] == Format;
         var expected = isWellFormed ? hash : s_dummyHash;
         Span<byte> derived = stackalloc byte[HashBytes];

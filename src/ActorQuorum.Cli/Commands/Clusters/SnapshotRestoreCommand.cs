@@ -1,0 +1,163 @@
+using System.CommandLine;
+using System.Globalization;
+using ActorQuorum.Cli.Compatibility;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Offline;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.EtcdSnapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Cli.Commands.Clusters;
+
+/// <summary><c>snapshot restore</c>: creates a data directory from a snapshot of ActorQuorum or of etcd.</summary>
+internal sealed class SnapshotRestoreCommand
+{
+    private const string JumpNote =
+        "Its revision and term jump ahead, so fencing tokens keep rising, and watches of lost changes end as compacted.";
+
+    private readonly Argument<string> _file = new("FILE") { Description = "A snapshot of ActorQuorum or of etcd." };
+
+    private readonly Option<string?> _directory = new("--data-dir")
+    {
+        Description = "The new data directory [default: node.data-dir in the configuration, or NAME.etcd without one].", HelpName = "DIR",
+    };
+
+    private readonly Option<bool> _allMembers = new("--all-members")
+    {
+        Description = "Restore this node as one of all configured members. Run the same command for each of them. "
+            + "A snapshot of etcd and --initial-cluster imply this option.",
+    };
+
+    private readonly Option<long> _bump = new("--bump-revision") { Description = "Raise the revision by at least N.", HelpName = "N" };
+
+    private readonly Option<bool> _markCompacted = new("--mark-compacted")
+    {
+        Description = "Compact the history at the new revision, so that every resumed watch ends as compacted.",
+    };
+
+    private readonly Option<bool> _skipHashCheck = CreateSkipHashCheck();
+    private readonly OfflineNode _node = new();
+    private readonly EtcdRestoreFlags _etcd = new();
+
+    public static Command Build() => new SnapshotRestoreCommand().Create();
+
+    public static Option<bool> CreateSkipHashCheck() => new("--skip-hash-check")
+    {
+        Description = "Accept a snapshot of etcd without a matching hash, such as a copy of member/snap/db.",
+    };
+
+    private static void Warn(string warning) => Console.Error.WriteLine($"WARNING. {warning}");
+
+    private static void Print(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
+
+    private static void PrintFounders(NodeOptions options, IdentityFile identity)
+    {
+        var names = string.Join(", ", options.Members.Select(member => member.Name).Order(StringComparer.Ordinal));
+        Print($"The new cluster is named {options.ClusterName}, and has the id {identity.ClusterId:x16}. Its members are: {names}.");
+        Console.WriteLine(options.Members.Count == 1
+            ? "Start the node with the same name and cluster name."
+            : "Restore the same file with the same options on every member, and check that each prints this id.\n"
+                + "Then start them all. The cluster elects its first leader when all members are running.");
+    }
+
+    private DocumentedCommand Create()
+    {
+        var command = new DocumentedCommand(
+            "restore",
+            "Creates a data directory from a snapshot, for a new cluster with a new id. A snapshot of ActorQuorum makes the node a "
+            + "single-node cluster with a higher term and revision: restore only one member and add the others, or use --all-members. "
+            + "A snapshot of etcd is restored on every member, as with etcdutl.",
+            "aq snapshot restore backup.snap -c config/n1.conf",
+            "aq snapshot restore backup.snap -c config/n1.conf --all-members",
+            "aq snapshot restore etcd.db --name a --data-dir data/a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380")
+        {
+            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck, OldOptions.CreateYes(),
+        };
+        _node.AddTo(command, needsConfirmation: false);
+        command.Options.Single(option => option.Name == "--config").Required = false;
+        _etcd.AddTo(command);
+        command.SetAction(parsed => OfflineNode.Run(() => Restore(parsed)));
+        return command;
+    }
+
+    private NodeOptions LoadOptions(ParseResult parsed)
+    {
+        var (flag, hasFile) = (_etcd.FindGiven(parsed), parsed.GetValue<string?>("--config") is not null);
+        if (flag is not null && hasFile)
+            throw new CommandFailedException(ExitCode.Usage, $"{flag} and --config both describe the cluster. Use only one of them.");
+        var options = hasFile ? _node.LoadOptions(parsed) : _etcd.ToOptions(parsed, parsed.GetValue<string?>("--name"));
+        foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because a node has no such setting.");
+        return parsed.GetValue(_directory) is { Length: > 0 } directory ? options with { DataDirectory = directory } : options;
+    }
+
+    private int Restore(ParseResult parsed)
+    {
+        var (path, options) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
+        var change = new RevisionChange(parsed.GetValue(_bump), parsed.GetValue(_markCompacted));
+        if (change.Bump is < 0 or > RevisionChange.MaxBump)
+            throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
+        var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation) { Change = change };
+        using var file = SnapshotSummary.Open(path);
+        if (BoltHeader.IsPresent(file))
+        {
+            var readOptions = new EtcdReadOptions(options.Log.QuotaBytes ?? StorageOptions.DefaultQuotaBytes)
+            {
+                SkipsHashCheck = parsed.GetValue(_skipHashCheck), KeepsHistory = !change.MarksCompacted,
+            };
+            Import(EtcdSnapshotReader.Read(file, path, readOptions), restore, options);
+        }
+        else if (options.Members.Count > 1 && (parsed.GetValue(_allMembers) || _etcd.HasMembers(parsed)))
+        {
+            var (head, identity) = restore.RestoreFounder(file, path);
+            PrintOrigin(options, head);
+            Console.WriteLine(JumpNote);
+            PrintFounders(options, identity);
+        }
+        else
+        {
+            RestoreAlone(file, path, restore, options);
+        }
+
+        return ExitCode.Ok;
+    }
+
+    private static void Import(EtcdSnapshot snapshot, SnapshotRestore restore, NodeOptions options)
+    {
+        var view = snapshot.Store.View;
+        var identity = restore.RestoreFounder(snapshot);
+        foreach (var warning in snapshot.Warnings) Warn(warning);
+        if (snapshot.LargestBytes > options.Limits.RequestSizeBytes)
+        {
+            Warn($"A key has {snapshot.LargestBytes} bytes with its value, but limits.request-size is {options.Limits.RequestSizeBytes} "
+                + "bytes. Clients can read it. Raise the limit, so that they can also write it again.");
+        }
+
+        Print($"""
+            Restored {options.Name} to {options.DataDirectory} from a snapshot of etcd at revision {view.Revision}.
+            Keys: {view.Index.Live}. Leases: {view.Index.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
+            Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
+            """);
+        if (restore.Change.Bump > 0) Print($"It continues at revision {snapshot.Store.Revision}.");
+        else Console.WriteLine("If etcd accepted writes after the snapshot, use --bump-revision, so that no revision is used twice.");
+        PrintFounders(options, identity);
+    }
+
+    private static void RestoreAlone(IFile file, string path, SnapshotRestore restore, NodeOptions options)
+    {
+        var now = DateTimeOffset.UtcNow;
+        var (head, identity) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
+        OfflineNode.WarnAboutClock(new(now, head.Created));
+        PrintOrigin(options, head);
+        Print($"""
+            It is now a single-node cluster with id {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
+            {JumpNote}
+            Restore only this member: without --all-members, every restore creates a separate cluster.
+            Start it, add the other members with `aq member add`, and start them with --join and empty data directories.
+            """);
+    }
+
+    private static void PrintOrigin(NodeOptions options, SnapshotHeader head) => Print(
+        $"Restored {options.Name} to {options.DataDirectory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.");
+}

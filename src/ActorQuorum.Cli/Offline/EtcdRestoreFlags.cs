@@ -1,0 +1,88 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Reading;
+
+namespace ActorQuorum.Cli.Offline;
+
+/// <summary>The options of <c>etcdutl snapshot restore</c> that describe the new cluster, in place of a configuration.</summary>
+internal sealed class EtcdRestoreFlags
+{
+    private const string DefaultName = "default";
+    private const string DefaultToken = "etcd-cluster";
+    private const string DefaultPeerUrl = "http://localhost:2380";
+
+    private readonly Option<string?> _cluster = new("--initial-cluster")
+    {
+        Description = "All members of the new cluster, as for etcd. Use it instead of a configuration.", HelpName = "NAME=URL,...",
+    };
+
+    private readonly Option<string?> _token = new("--initial-cluster-token")
+    {
+        Description = $"The name of the new cluster, as for etcd [default: {DefaultToken}].", HelpName = "NAME",
+    };
+
+    private readonly Option<string?> _peerUrls = new("--initial-advertise-peer-urls")
+    {
+        Description = "The URL of this member in --initial-cluster, as for etcd.", HelpName = "URL",
+    };
+
+    private readonly Option<string?> _logDirectory = new("--wal-dir") { Hidden = true };
+    private readonly Option<string?> _mapSize = new("--initial-memory-map-size") { Hidden = true };
+
+    private Option<string?>[] Describing => [_cluster, _token, _peerUrls];
+
+    public void AddTo(Command command)
+    {
+        foreach (var option in (Option[])[.. Describing, _logDirectory, _mapSize]) command.Add(option);
+    }
+
+    /// <summary>Returns the name of a given option that describes the cluster, or null.</summary>
+    public string? FindGiven(ParseResult parsed) => Describing.FirstOrDefault(option => parsed.GetValue(option) is not null)?.Name;
+
+    public bool HasMembers(ParseResult parsed) => parsed.GetValue(_cluster) is not null;
+
+    public IEnumerable<string> FindIgnored(ParseResult parsed) =>
+        ((Option<string?>[])[_logDirectory, _mapSize]).Where(option => parsed.GetValue(option) is not null).Select(option => option.Name);
+
+    /// <summary>Returns the node that the options describe, with etcdutl's defaults. Its members have no client addresses.</summary>
+    /// <exception cref="CommandFailedException">An option is invalid, or the options contradict each other.</exception>
+    public NodeOptions ToOptions(ParseResult parsed, string? name)
+    {
+        name ??= DefaultName;
+        if (MembersReader.ValidateName(name) is { } nameProblem) throw Usage($"--name {nameProblem}");
+        var token = parsed.GetValue(_token) ?? DefaultToken;
+        if (MembersReader.ValidateName(token) is { } tokenProblem) throw Usage($"{_token.Name} {tokenProblem}");
+        var advertised = parsed.GetValue(_peerUrls)?.Split(',').Select(url => ParseUrl(_peerUrls, url)).ToArray();
+        var listed = parsed.GetValue(_cluster)?.Split(',').Select(ParseMember).ToArray()
+            ?? [new(name, advertised?[0] ?? ParseUrl(_peerUrls, DefaultPeerUrl))];
+
+        // etcd lists a member once for each of its URLs. A node has only one peer address, so the first URL counts.
+        MemberContact[] members = [.. listed.DistinctBy(member => member.Name)];
+        if (members.Length > MembersReader.MaxMembers)
+            throw Usage($"{_cluster.Name} has {members.Length} members, but at most {MembersReader.MaxMembers} are allowed.");
+        if (members.GroupBy(member => member.PeerAddress).FirstOrDefault(group => group.Count() > 1) is { } shared)
+            throw Usage($"{_cluster.Name} gives {shared.Key} to several members: each needs its own host or port.");
+        var self = members.FirstOrDefault(member => member.Name == name) ?? throw Usage(
+            $"{_cluster.Name} has no member '{name}': set --name to one of {string.Join(", ", members.Select(member => member.Name))}.");
+        if (advertised is not null && !advertised.Contains(self.PeerAddress))
+            throw Usage($"{_cluster.Name} has {name} at {self.PeerAddress}, but {_peerUrls.Name} is {parsed.GetValue(_peerUrls)}.");
+        return new() { Name = name, DataDirectory = $"{name}.etcd", ClusterName = token, Members = members };
+    }
+
+    private static CommandFailedException Usage(string message) => new(ExitCode.Usage, message);
+
+    private static string ParseUrl(Option option, string url) =>
+        url.Trim().TrimEnd('/').Split("://") is ["http" or "https", var address] && MembersReader.IsHostAndPort(address)
+            ? address
+            : throw Usage($"{option.Name} has '{url}', but needs URLs such as http://10.0.0.1:2380.");
+
+    private MemberContact ParseMember(string text)
+    {
+        if (text.Trim().Split('=', 2) is not [var name, var url])
+            throw Usage($"{_cluster.Name} has '{text}', but needs members such as n1=http://10.0.0.1:2380.");
+        return MembersReader.ValidateName(name) is { } problem
+            ? throw Usage($"a name in {_cluster.Name} {problem}")
+            : new(name, ParseUrl(_cluster, url));
+    }
+}

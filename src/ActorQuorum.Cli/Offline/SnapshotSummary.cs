@@ -1,0 +1,104 @@
+using System.Globalization;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories.EtcdSnapshots;
+using ActorQuorum.Platform.Files;
+using Spectre.Console;
+
+namespace ActorQuorum.Cli.Offline;
+
+/// <summary>What <c>aq snapshot status</c> shows about a verified snapshot of ActorQuorum or of etcd.</summary>
+internal sealed class SnapshotSummary
+{
+    private readonly Field[] _fields;
+    private readonly IReadOnlyList<string> _warnings = [];
+
+    private SnapshotSummary(SnapshotContent content) => _fields =
+    [
+        new("index", content.Head.Index),
+        new("term", content.Head.Term),
+        new("revision", content.Revision),
+        new("keys", content.Keys, "totalKey"),
+        new("size", content.SizeBytes, "totalSize"),
+        new("hash", content.Hash),
+        new("cluster", content.Head.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
+        new("created", content.Head.Created),
+    ];
+
+    private SnapshotSummary(EtcdSnapshot snapshot, long sizeBytes)
+    {
+        var view = snapshot.Store.View;
+        _warnings = snapshot.Warnings;
+        _fields =
+        [
+            new("format", $"etcd {snapshot.Version}".TrimEnd()),
+            new("index", snapshot.Index),
+            new("revision", view.Revision),
+            new("keys", (long)view.Index.Live, "totalKey"),
+            new("leases", (long)view.Index.Leases.Count),
+            new("users", (long)view.Auth.Users.Count),
+            new("roles", (long)view.Auth.Roles.Count),
+            new("auth", view.Auth.IsEnabled ? "enabled" : "disabled"),
+            new("size", sizeBytes, "totalSize"),
+            new("hash", Convert.ToHexStringLower(snapshot.Hash)),
+        ];
+    }
+
+    /// <summary>Opens a snapshot that the user has named.</summary>
+    public static IFile Open(string path) => Directory.Exists(path)
+        ? throw new CommandFailedException(
+            ExitCode.Failed, $"{path} is a directory. Name a snapshot file, or member/snap/db in the data directory of a stopped etcd.")
+        : LocalFile.OpenRead(path);
+
+    /// <exception cref="IOException">The snapshot is damaged, or cannot be used.</exception>
+    public static SnapshotSummary ReadAndVerify(string path, bool skipsHashCheck = false)
+    {
+        using var file = Open(path);
+        if (!BoltHeader.IsPresent(file)) return new(SnapshotContent.ReadAndVerify(path));
+        var options = new EtcdReadOptions(StorageOptions.DefaultQuotaBytes)
+        {
+            SkipsHashCheck = skipsHashCheck, KeepsHistory = false, KeepsValues = false,
+        };
+        return new(EtcdSnapshotReader.Read(file, path, options), file.Length);
+    }
+
+    public void Print(OutputFormat format, string path)
+    {
+        foreach (var warning in _warnings) Console.Error.WriteLine($"WARNING. {warning}");
+        Field[] lines = [new("file", path), .. _fields];
+        if (format == OutputFormat.Json)
+        {
+            PrintJson();
+        }
+        else if (format == OutputFormat.Table)
+        {
+            var table = Tables.Create("what", "value");
+            foreach (var line in lines) table.AddRow(line.Name, Markup.Escape(line.ToText("u")));
+            Tables.Print(table);
+        }
+        else
+        {
+            foreach (var line in lines) Console.WriteLine($"{line.Name,-9} {line.ToText("u")}");
+        }
+    }
+
+    private void PrintJson() => JsonOutput.Print(json =>
+    {
+        json.WriteStartObject();
+        foreach (var field in _fields)
+        {
+            if (field.Value is long number) json.WriteNumber(field.JsonName ?? field.Name, number);
+            else json.WriteString(field.Name, field.ToText("O"));
+        }
+
+        json.WriteEndObject();
+    });
+
+    private sealed record Field(string Name, object Value, string? JsonName = null)
+    {
+        public string ToText(string timeFormat) => Value is DateTimeOffset time
+            ? time.ToString(timeFormat, CultureInfo.InvariantCulture)
+            : string.Create(CultureInfo.InvariantCulture, $"{Value}");
+    }
+}

@@ -1,0 +1,133 @@
+using System.Buffers.Binary;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.DataDirectories.EtcdSnapshots;
+
+/// <summary>
+/// Builds a key index from etcd's bucket <c>key</c>, which has one entry for each change, ordered by revision. The history after the
+/// compaction must be complete and consistent, so that a watch cannot miss a change.
+/// </summary>
+/// <param name="file">The database.</param>
+/// <param name="compacted">The compacted revision.</param>
+/// <param name="options">What to keep in memory.</param>
+internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions options)
+{
+    /// <summary>The limit for revisions, indexes and terms. It leaves room for a skip below 2^53.</summary>
+    public const long MaxNumber = 1L << 52;
+
+    private const int RevisionBytes = 17;
+
+    private readonly Dictionary<byte[], KeyVersion> _newest = new(new KeyComparer());
+    private KeySizes _sizes;
+    private (long Main, long Sub) _last = (Math.Max(compacted, 1), -1);
+
+    /// <summary>The current revision. A compaction can have removed all changes of that revision.</summary>
+    public long Revision => _last.Main;
+
+    /// <summary>The size of the largest live key with its value.</summary>
+    public int LargestBytes { get; private set; }
+
+    /// <summary>The number of live keys whose lease does not exist. They lose the lease, because etcd never deletes them either.</summary>
+    public int OrphanCount { get; private set; }
+
+    /// <summary>Reads a revision: the main number (8 bytes, big-endian), an underscore, and the number of the change (8).</summary>
+    public static (long Main, long Sub) ReadRevision(BoltFile file, ReadOnlySpan<byte> bytes) =>
+        bytes.Length == RevisionBytes && bytes[8] == '_'
+        && (BinaryPrimitives.ReadInt64BigEndian(bytes), BinaryPrimitives.ReadInt64BigEndian(bytes[9..]))
+            is ( >= 0 and < MaxNumber, >= 0) found
+            ? found
+            : throw file.Damaged("a revision is malformed or too high");
+
+    public void Add(ReadOnlySpan<byte> entry, ReadOnlySpan<byte> value)
+    {
+        var isTombstone = entry is [.., (byte)'t'] && entry.Length > RevisionBytes;
+        var (revision, sub) = ReadRevision(file, isTombstone ? entry[..^1] : entry);
+        if (revision > compacted) Advance(revision, sub);
+
+        // etcdutl's --bump-revision leaves an empty entry at a compacted revision.
+        else if (value.IsEmpty) return;
+
+        var pair = KeyValue.Parser.ParseFrom(value);
+        if (pair.Key.IsEmpty) throw file.Damaged($"the change of revision {revision} has no key");
+        var key = pair.Key.ToByteArray();
+        var older = _newest.GetValueOrDefault(key);
+        if (!(isTombstone ? IsValidDelete(pair, revision, older) : IsValidPut(pair, revision, older)))
+            throw file.Damaged($"the change of revision {revision} does not match the history of its key");
+
+        var version = KeyVersion.Restored(
+            older?.Key ?? key, revision, pair.CreateRevision, pair.Version, options.KeepsValues ? pair.Value.Memory : default, pair.Lease);
+        _sizes = _sizes.With(version, older);
+        if (older is not null) version.LinkOlder(older);
+        if (revision <= compacted || !options.KeepsHistory)
+        {
+            _sizes = _sizes.WithoutOlderThan(version);
+            version.DropOlder();
+        }
+
+        _newest[version.Key] = version;
+        if (_sizes.TotalBytes > options.QuotaBytes) throw file.Refused(options.DescribeExceededQuota());
+    }
+
+    /// <param name="leases">The time to live and the remaining milliseconds of each lease, by its id.</param>
+    public KeyIndex Build(IReadOnlyDictionary<long, (long TtlSeconds, long Remaining)> leases)
+    {
+        var builder = new KeyIndexBuilder();
+        var keysByLease = leases.Keys.ToDictionary(id => id, _ => new List<byte[]>());
+        var oldest = options.KeepsHistory ? compacted : Revision;
+        var history = new List<KeyVersion>();
+        KeyVersion[] sorted = [.. _newest.Values.Where(version => version.IsLive || version.ModRevision >= oldest)];
+        Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
+        foreach (var stored in sorted)
+        {
+            var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : Detach(stored);
+            builder.Add(newest.Key, newest);
+            if (newest.Lease != 0) keysByLease[newest.Lease].Add(newest.Key);
+            if (newest.IsLive) LargestBytes = Math.Max(LargestBytes, newest.Key.Length + newest.Value.Length);
+            for (var version = newest; version?.ModRevision >= oldest; version = version.At(version.ModRevision - 1)) history.Add(version);
+        }
+
+        return new(
+            builder.Build(), builder.Live, builder.Sizes, new(history.OrderBy(version => version.ModRevision), Revision, oldest),
+            LeaseTable.Restored(leases.Select(lease =>
+                (lease.Key, lease.Value.TtlSeconds, lease.Value.Remaining, (IEnumerable<byte[]>)keysByLease[lease.Key]))));
+    }
+
+    private static (long CreateRevision, long Version) GetNextNumbers(KeyVersion? older, long revision) =>
+        older is { IsLive: true } ? (older.CreateRevision, older.Version + 1) : (revision, 1);
+
+    private void Advance(long revision, long sub)
+    {
+        var isNext = revision == _last.Main ? _last.Sub >= 0 && sub == _last.Sub + 1 : revision == _last.Main + 1 && sub == 0;
+        if (!isNext) throw file.Damaged($"changes are missing between the revisions {_last.Main} and {revision}");
+        _last = (revision, sub);
+    }
+
+    private bool IsValidDelete(KeyValue pair, long revision, KeyVersion? older) =>
+        pair is { CreateRevision: 0, Version: 0, Lease: 0, Value.IsEmpty: true } && (revision <= compacted || older is { IsLive: true });
+
+    private bool IsValidPut(KeyValue pair, long revision, KeyVersion? older) =>
+        pair.ModRevision == revision && pair.CreateRevision > 0 && pair.CreateRevision <= revision && pair.Version is > 0 and < MaxNumber
+        && (revision <= compacted || (pair.CreateRevision, pair.Version) == GetNextNumbers(older, revision));
+
+    private KeyVersion Detach(KeyVersion version)
+    {
+        OrphanCount++;
+        var detached = KeyVersion.Restored(version.Key, version.ModRevision, version.CreateRevision, version.Version, version.Value, 0);
+        if (version.Older is { } older) detached.LinkOlder(older);
+        return detached;
+    }
+
+    private sealed class KeyComparer : IEqualityComparer<byte[]>
+    {
+        public bool Equals(byte[]? x, byte[]? y) => x.AsSpan().SequenceEqual(y);
+
+        public int GetHashCode(byte[] key)
+        {
+            var hash = new HashCode();
+            hash.AddBytes(key);
+            return hash.ToHashCode();
+        }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories.EtcdSnapshots;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.DataDirectories;
+
+/// <summary>Creates a data directory from a snapshot. The whole snapshot is verified before anything is written.</summary>
+/// <param name="files">The file system.</param>
+/// <param name="options">The node. Its directory must not have the data of a node or of etcd.</param>
+/// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
+internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Func<ulong> newIncarnation)
+{
+    private readonly ClusterIdentity _configured = ClusterIdentity.Create(options);
+
+    public RevisionChange Change { get; init; }
+
+    /// <summary>
+    /// Makes the node a single-node cluster with a new cluster id, a higher term and a higher revision, and closes the snapshot. Other
+    /// members can be added afterwards.
+    /// </summary>
+    public (SnapshotHeader Head, IdentityFile Identity) RestoreAlone(
+        IFile snapshot, string path, Func<ulong> newClusterId, DateTimeOffset now)
+    {
+        var (head, machine, _) = ReadAndVerify(snapshot, path);
+        using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+        var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
+        var stored = new OfflineNodeStore.StoredState(machine, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
+        OfflineNodeStore.MakeSoloDirectory(
+            files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
+            Change.ToCommands(machine.Revision, new FreshNumbers(now, head.Created).Revision));
+        return (head, identity);
+    }
+
+    /// <summary>
+    /// Makes the node a founder of a new cluster of all configured members, and closes the snapshot. The revision and the term rise by
+    /// fixed amounts.
+    /// </summary>
+    public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
+    {
+        var (head, machine, hash) = ReadAndVerify(snapshot, path);
+        machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
+        var numbers = FreshNumbers.WithoutClock;
+        return (head, WriteSeed(machine, head.Index, numbers.Term.ApplyTo(head.Term), numbers.Revision, hash, head.Created));
+    }
+
+    /// <summary>Makes the node a founder of a new cluster of all configured members. As in etcd, the revision stays.</summary>
+    public IdentityFile RestoreFounder(EtcdSnapshot snapshot) =>
+        WriteSeed(snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
+
+    /// <summary>Reads a snapshot. Because it was copied from elsewhere, its hash is verified in addition to the checksums.</summary>
+    private static (SnapshotHeader Head, KeyValueStore Machine, byte[] Hash) ReadAndVerify(IFile file, string path)
+    {
+        var machine = new KeyValueStore();
+        using var reader = new SnapshotReader(file, path, withHash: true);
+        var restore = machine.BeginRestore();
+        restore.Read(reader);
+        reader.Finish();
+        restore.Install();
+        var hash = new byte[SnapshotFormat.HashBytes];
+        file.Read(file.Length - hash.Length, hash);
+        return (reader.Header, machine, hash);
+    }
+
+    private static DurableState After(SnapshotMetadata snapshot, HardState state) =>
+        new(state, []) { Base = new(snapshot.Index, snapshot.Term, IsReset: false), Snapshot = snapshot };
+
+    /// <summary>
+    /// Writes the state as a seed (docs/deviations.md, "Found a cluster on restored data"). The cluster id is a hash of the members'
+    /// names, the file and the resulting state, so only nodes that agree on all three can found a cluster together.
+    /// </summary>
+    private IdentityFile WriteSeed(KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
+    {
+        // The only possible refusal is that the store is already compacted at its revision.
+        foreach (var command in Change.ToCommands(machine.Revision, skip)) machine.Apply(index, command);
+        var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(machine.View)}";
+        var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
+        var durable = After(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
+        using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+        DataDirectoryReset.Begin(files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, machine, durable, created);
+        return identity;
+    }
+
+    private IdentityFile CreateIdentity(ulong clusterId) =>
+        new(clusterId, _configured.Self.Id, _configured.Self.Name, DataDirectory.NextNonZero(newIncarnation))
+        {
+            Era = 1, ConfiguredClusterId = _configured.ClusterId,
+        };
+}

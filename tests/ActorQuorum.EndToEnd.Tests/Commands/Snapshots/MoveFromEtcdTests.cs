@@ -1,0 +1,125 @@
+using System.Text.Json.Nodes;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
+
+/// <summary>A real etcd writes the snapshot, and etcdctl gets the same answers before and after the move.</summary>
+public sealed class MoveFromEtcdTests
+{
+    private const string Root = "--user=root:gehéim";
+
+    /// <summary>bcrypt uses only the first 72 bytes.</summary>
+    private static readonly string s_longPassword = new('p', 80);
+
+    private static readonly string[] s_changes =
+    [
+        "put app/a 1", "put app/a 2", "put gone soon", "del gone", "compact 300", "del bulk/1 --prefix", "put bulk/1 again",
+        "user add root:gehéim", "user grant-role root root", $"user add ann:{s_longPassword}", "user add service --no-password",
+        "role add reader", "role grant-permission reader read app/ --prefix", "user grant-role ann reader", "auth enable",
+    ];
+
+    private static readonly string[] s_questions =
+    [
+        $"{Root} get a --from-key", $"{Root} get a --from-key --rev=300", $"{Root} get a --from-key --rev=603",
+        $"{Root} lease list", $"{Root} user list", $"{Root} user get ann", $"{Root} role get reader",
+        $"--user=ann:{s_longPassword} get app/a",
+    ];
+
+    [SkippableFact]
+    public async Task Three_restored_members_answer_like_etcd()
+    {
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        await using var etcd = new RealEtcd();
+        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
+        var snapshot = Path.Combine(cluster.Folder, "etcd.db");
+        await etcd.StartAsync();
+        await FillAsync(etcd.ClientAddress);
+        var expected = await AskAsync(etcd.ClientAddress);
+        await RunAsync(etcd.ClientAddress, $"{Root} snapshot save", snapshot);
+        await etcd.StopAsync();
+
+        var members = string.Join(',', cluster.Nodes.Select(node => $"{node.Name}=http://{node.PeerAddress}"));
+        foreach (var node in cluster.Nodes)
+        {
+            await AqAsync(
+                "snapshot", "restore", snapshot, "--name", node.Name, "--data-dir", node.DataDirectory, "--initial-cluster", members,
+                "--initial-cluster-token", "e2e", "--initial-advertise-peer-urls", $"http://{node.PeerAddress}");
+        }
+
+        await cluster.StartAsync();
+
+        foreach (var node in cluster.Nodes) await node.WaitForStartupAsync();
+        (await AskAsync(cluster.Endpoints)).ShouldBe(expected);
+        (await RunAsync(cluster.Endpoints, $"{Root} get a --rev=299", exitCode: 1)).ShouldContain("compacted");
+        (await RunAsync(cluster.Endpoints, "--user=root:wrong get a", exitCode: 1)).ShouldContain("authentication failed");
+        (await RunAsync(cluster.Endpoints, $"--user=ann:{s_longPassword} get gone", exitCode: 1)).ShouldContain("permission denied");
+        await RunAsync(cluster.Endpoints, $"{Root} lease revoke 2a");
+        (await RunAsync(cluster.Endpoints, $"{Root} get bulk/0")).ShouldBeEmpty();
+        await using var watch = Start(cluster.Endpoints, $"{Root} watch app/a --rev=300");
+        await RunAsync(cluster.Endpoints, $"{Root} put app/a 3");
+        await watch.WaitForOutputAsync("PUT\napp/a\n1\nPUT\napp/a\n2\nPUT\napp/a\n3");
+
+        // The database in etcd's directory has the same content, but no hash.
+        var saved = JsonNode.Parse(await AqAsync("snapshot", "status", snapshot, "-o", "json"))!;
+        var database = Path.Combine(etcd.DataDirectory, "member", "snap", "db");
+        var copied = JsonNode.Parse(await AqAsync("snapshot", "status", database, "--skip-hash-check", "-o", "json"))!;
+        foreach (var status in (JsonNode[])[saved, copied])
+            $"{status["revision"]} {status["totalKey"]} {status["leases"]} {status["users"]}".ShouldBe("607 392 1 3");
+    }
+
+    /// <summary>Writes enough for a tree with branches, and a value that needs overflow pages.</summary>
+    private static async Task FillAsync(string address)
+    {
+        using var caller = new WireCaller(address);
+        var grant = new LeaseGrantRequest { ID = 0x2a, TTL = 3600 };
+        (await caller.CallAsync("/etcdserverpb.Lease/LeaseGrant", grant, LeaseGrantResponse.Parser)).Code.ShouldBe(0);
+        foreach (var batch in Enumerable.Range(0, 600).Chunk(100))
+        {
+            var answers = await Task.WhenAll(batch.Select(i => caller.CallAsync(
+                "/etcdserverpb.KV/Put",
+                new PutRequest
+                {
+                    Key = ByteString.CopyFromUtf8($"bulk/{i % 500}"), Value = ByteString.CopyFrom(new byte[i == 450 ? 100_000 : i]),
+                    Lease = i % 500 == 0 ? grant.ID : 0,
+                },
+                PutResponse.Parser)));
+            answers.ShouldAllBe(answer => answer.Code == 0);
+        }
+
+        foreach (var change in s_changes) await RunAsync(address, change);
+    }
+
+    /// <summary>Returns the answers without their headers, except for the revision of reads.</summary>
+    private static async Task<List<string>> AskAsync(string endpoints)
+    {
+        List<string> answers = [];
+        foreach (var question in s_questions)
+        {
+            var answer = JsonNode.Parse(await RunAsync(endpoints, question, "--write-out=json"))!.AsObject();
+            var revision = answer.ContainsKey("kvs") ? answer["header"]!["revision"] : null;
+            foreach (var name in (string[])["header", "cluster_id", "member_id", "raft_term", "revision"]) answer.Remove(name);
+            answers.Add($"{question}: {revision} {answer.ToJsonString()}");
+        }
+
+        return answers;
+    }
+
+    private static CliProcess Start(string endpoints, string words, params string[] more) => CliProcess.StartProgram(
+        "etcdctl", [$"--endpoints={endpoints}", "--dial-timeout=60s", "--command-timeout=60s", .. words.Split(' '), .. more]);
+
+    private static async Task<string> RunAsync(string endpoints, string words, string? last = null, int exitCode = 0)
+    {
+        var etcdctl = await CliProcess.RunAsync(Start(endpoints, words, last is null ? [] : [last]));
+        etcdctl.ExitCode.ShouldBe(exitCode, $"{words}: {etcdctl}");
+        return exitCode == 0 ? etcdctl.Output : etcdctl.Errors;
+    }
+
+    private static async Task<string> AqAsync(params string[] arguments)
+    {
+        var aq = await CliProcess.RunAsync(arguments);
+        aq.ExitCode.ShouldBe(0, aq.ToString());
+        return aq.Output;
+    }
+}

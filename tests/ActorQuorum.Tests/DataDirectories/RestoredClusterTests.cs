@@ -1,0 +1,94 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.Tests.Durability;
+using ActorQuorum.Tests.Node;
+
+namespace ActorQuorum.Tests.DataDirectories;
+
+/// <summary>All members are restored from one snapshot, and found a cluster together.</summary>
+public sealed class RestoredClusterTests
+{
+    private static readonly string[] s_names = ["n1", "n2", "n3"];
+
+    [Fact]
+    public async Task The_members_form_one_cluster_that_replaces_lost_directories()
+    {
+        await using var cluster = new DiskCluster(3);
+        var clusterId = s_names.Select(name => Restore(new LocalFileSystem(), cluster.Options(name))).Distinct().ShouldHaveSingleItem();
+        foreach (var name in s_names) await cluster.StartAsync(name);
+        var leader = await cluster.LeaderAsync();
+        await leader.Store.PutAsync("after", "the restore").InTime();
+        (leader.Status.ClusterId, leader.Status.Revision).ShouldBe((clusterId, 8));
+
+        // A second restore must not bring back the vote of the first directory.
+        var lost = cluster.Nodes.First(node => node != leader).Status.Self.Name;
+        var options = cluster.Options(lost);
+        await cluster.StopAsync(lost);
+        Directory.Delete(options.DataDirectory, recursive: true);
+        Restore(new LocalFileSystem(), options);
+        await ShouldHaveAllDataAsync(await cluster.StartAsync(lost));
+
+        // An empty directory receives the restored data from the leader.
+        await cluster.StopAsync(lost);
+        Directory.Delete(options.DataDirectory, recursive: true);
+        var join = ClusterJoin.Find(options, clusterId, leader.Members);
+        await ShouldHaveAllDataAsync(await cluster.StartAsync(lost, change: node => node with { Join = join }));
+    }
+
+    [Fact]
+    public void The_cluster_id_depends_on_the_file_the_names_and_the_options_but_not_on_addresses()
+    {
+        var options = CreateOptions(s_names);
+        var clusterId = Restore(new SimulatedDisk(1), options);
+
+        Restore(new SimulatedDisk(1), CreateOptions(s_names, client: "") with { Name = "n2" }).ShouldBe(clusterId);
+        ulong[] ids =
+        [
+            clusterId,
+            Restore(new SimulatedDisk(1), options, EtcdDatabase.CreateSample().Put(7, "c", "another value")),
+            Restore(new SimulatedDisk(1), CreateOptions(["n1", "n2", "n4"])),
+            Restore(new SimulatedDisk(1), options with { ClusterName = "other" }),
+            Restore(new SimulatedDisk(1), options, change: new(1000, MarksCompacted: false)),
+            Restore(new SimulatedDisk(1), options, change: new(0, MarksCompacted: true)),
+        ];
+        ids.ShouldBeUnique();
+    }
+
+    [Fact]
+    public void Every_member_gets_the_same_file_with_higher_numbers_from_a_backup()
+    {
+        var seeds = s_names.Select(name =>
+        {
+            var disk = new SimulatedDisk(1);
+            SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: 3), EtcdDatabase.CreateSample().Read().Store);
+            var options = CreateOptions(s_names) with { Name = name };
+            new SnapshotRestore(disk, options, () => 1).RestoreFounder(disk.OpenRead("backup/a.snap"), "backup/a.snap");
+
+            var store = new KeyValueStore();
+            using var storage = NodeStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
+            (store.Revision, storage.Durable.State.Term, storage.Durable.State.Proven).ShouldBe((1_000_000_000_007, 1_000_000_003, false));
+            return Convert.ToHexString(disk.Bytes(storage.Snapshots!.Newest!.Path));
+        });
+
+        seeds.Distinct().ShouldHaveSingleItem();
+    }
+
+    private static NodeOptions CreateOptions(string[] names, string client = "client:1") => new()
+    {
+        Name = names[0], ClusterName = "restored", DataDirectory = "data",
+        Members = [.. names.Select(name => new MemberContact(name, $"{name}:1", client))],
+    };
+
+    private static ulong Restore(IFileSystem files, NodeOptions options, EtcdDatabase? etcd = null, RevisionChange change = default) =>
+        new SnapshotRestore(files, options, new Incarnations(TimeProvider.System).Next) { Change = change }
+            .RestoreFounder((etcd ?? EtcdDatabase.CreateSample()).Read()).ClusterId;
+
+    private static async Task ShouldHaveAllDataAsync(QuorumNode node)
+    {
+        await Eventually.ShouldBeAsync(() => node.Status is { Revision: 8, CanVote: true }, "the member has caught up, and votes again");
+        (await node.Store.GetAsync("a", Consistency.Serializable).InTime())!.Value.ToString().ShouldBe("third");
+    }
+}
