@@ -70,8 +70,8 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Changes, "if (latest.IsJoint) {", "if (latest.IsJoint && _log.TermAt(_memberships.LatestIndex) == Term) {")),
         Bug("snapshot's configuration ignored",
             new Edit("src/ActorQuorum.Core/Raft/Log/MembershipHistory.cs",
-                "metadata.Membership.Members.IsEmpty ? _configurations[0].Membership : metadata.Membership",
-                "_configurations[0].Membership"))
+                "hasNone = metadata.IsSeed || metadata.Membership.Members.IsEmpty;",
+                "hasNone = metadata.Index > 0;"))
             with { Snapshots = true, Faults = ["Crash", "Partition"] },
     ];
 

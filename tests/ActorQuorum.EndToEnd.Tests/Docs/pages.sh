@@ -30,7 +30,12 @@ case $page in
     before 'snapshot restore'
     stop n2
     cp config/cluster.conf .
-    start 'aq run' n1 '→ Leader' ;;
+    start 'aq run' n1 '→ Leader'
+    stop n1
+    rm -r data
+    run --all-members 'Its members are: n1, n2, n3'
+    for name in n2 n3; do aq snapshot restore backup.snap -c $name.conf --all-members; done
+    nodes n1 n2 n3 ;;
   docs/guides/build-a-bank.md)
     replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
     start Bank.dll bank 'n3 is starting'
@@ -91,6 +96,16 @@ case $page in
     start csharp-2 client 'this process is a member, and finds' ;;
   docs/guides/monitor-a-cluster.md | docs/guides/use-a-lock.md | docs/reference/etcd-api.md)
     one_node ;;
+  docs/guides/move-from-etcd.md)
+    command -v etcd >/dev/null || { echo 'skip (etcd is not installed): the whole page'; exit; }
+    spawn etcd 'etcd --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379'
+    eventually etcdctl put greeting hello
+    run 'snapshot save'
+    kill "${pids[etcd]}"
+    wait "${pids[etcd]}" || true
+    run 'snapshot status' 'keys +1'
+    for name in n1 n2 n3; do start "aq run -c $name" $name 'serving clients'; done
+    eventually sh -c 'etcdctl --endpoints 127.0.0.1:2393 get greeting | grep hello' ;;
   docs/guides/protect-an-akka-cluster.md)
     skip csharp-1 'SampleTests runs the same code on three nodes'
     start csharp-2 app 'cart-7 has a book'

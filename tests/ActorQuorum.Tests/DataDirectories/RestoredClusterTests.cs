@@ -17,7 +17,7 @@ public sealed class RestoredClusterTests
     public async Task The_members_form_one_cluster_that_replaces_lost_directories()
     {
         await using var cluster = new DiskCluster(3);
-        var clusterId = s_names.Select(name => Restore(new LocalFileSystem(), cluster.Options(name))).Distinct().ShouldHaveSingleItem();
+        var clusterId = s_names.Select(name => Restore(new LocalFileSystem(), cluster.Options(name))).ToHashSet().ShouldHaveSingleItem();
         foreach (var name in s_names) await cluster.StartAsync(name);
         var leader = await cluster.LeaderAsync();
         await leader.Store.PutAsync("after", "the restore").InTime();
@@ -73,7 +73,7 @@ public sealed class RestoredClusterTests
             return Convert.ToHexString(disk.Bytes(storage.Snapshots!.Newest!.Path));
         });
 
-        seeds.Distinct().ShouldHaveSingleItem();
+        seeds.ToHashSet().ShouldHaveSingleItem();
     }
 
     private static NodeOptions CreateOptions(string[] names, string client = "client:1") => new()

@@ -32,8 +32,7 @@ internal sealed class EtcdDatabase
 
     public static EtcdSnapshot Read(byte[] bytes, EtcdReadOptions? options = null)
     {
-        using var file = new MemoryFiles().Open("etcd.db", create: true);
-        file.Append(bytes);
+        using var file = new ArrayFile(bytes);
         return EtcdSnapshotReader.Read(file, "etcd.db", options ?? new(long.MaxValue));
     }
 
@@ -85,4 +84,29 @@ internal sealed class EtcdDatabase
     }
 
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+    private sealed class ArrayFile(byte[] content) : IFile
+    {
+        public long Length => content.Length;
+
+        public int Read(long offset, Span<byte> into)
+        {
+            var rest = content.AsSpan((int)Math.Min(offset, Length));
+            var count = Math.Min(rest.Length, into.Length);
+            rest[..count].CopyTo(into);
+            return count;
+        }
+
+        public void Append(ReadOnlySpan<byte> bytes) => throw new NotSupportedException();
+
+        public void Preallocate(int bytes) => throw new NotSupportedException();
+
+        public void Trim() => throw new NotSupportedException();
+
+        public void Flush() => throw new NotSupportedException();
+
+        public void Dispose()
+        {
+        }
+    }
 }

@@ -48,12 +48,13 @@ public sealed class MoveFromEtcdTests
                 "--initial-cluster-token", "e2e", "--initial-advertise-peer-urls", $"http://{node.PeerAddress}");
         }
 
-        await cluster.StartAsync();
+        foreach (var node in cluster.Nodes) node.Start();
 
         foreach (var node in cluster.Nodes) await node.WaitForStartupAsync();
+        await Eventually.HoldsAsync("a member follows a leader", () => cluster.Nodes.Any(node => node.Process!.HasPrinted(" follows ")));
         (await AskAsync(cluster.Endpoints)).ShouldBe(expected);
         (await RunAsync(cluster.Endpoints, $"{Root} get a --rev=299", exitCode: 1)).ShouldContain("compacted");
-        (await RunAsync(cluster.Endpoints, "--user=root:wrong get a", exitCode: 1)).ShouldContain("authentication failed");
+        (await RunAsync(cluster.Endpoints, "--user=root:wrong get a", exitCode: 2)).ShouldContain("authentication failed");
         (await RunAsync(cluster.Endpoints, $"--user=ann:{s_longPassword} get gone", exitCode: 1)).ShouldContain("permission denied");
         await RunAsync(cluster.Endpoints, $"{Root} lease revoke 2a");
         (await RunAsync(cluster.Endpoints, $"{Root} get bulk/0")).ShouldBeEmpty();
