@@ -26,6 +26,7 @@ public sealed class OfflineCommandTests
     [InlineData("--name a --initial-cluster a=http://h:1 --initial-advertise-peer-urls http://h:2", "has a at h:1, but")]
     [InlineData("--name ../a", "--name must have")]
     [InlineData("--initial-cluster-token t -c n1.conf", "both describe the cluster")]
+    [InlineData("--initial-cluster-token t --set storage.quota=1", "storage.quota")]
     [InlineData("--bump-revision -1", "--bump-revision must be between")]
     public async Task Restore_explains_a_wrong_option_of_etcdutl(string options, string message)
     {
@@ -36,7 +37,7 @@ public sealed class OfflineCommandTests
     }
 
     [Fact]
-    public async Task Restore_raises_the_revision_at_least_as_far_as_asked_and_compacts_there()
+    public async Task Restore_keeps_its_own_higher_skip_and_compacts_after_it()
     {
         using var example = new Example("0.2.0/backup");
         var saved = Gateway.Number(example["history"][0].Split(' ')[^1]);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
+using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.Offline;
 
@@ -32,6 +33,9 @@ internal sealed class EtcdRestoreFlags
 
     private Option<string?>[] Describing => [_cluster, _token, _peerUrls];
 
+    public static bool NamesNodeOrCluster(SettingSources sources) =>
+        sources.Layers.SelectMany(layer => layer).Any(IsAboutNodeOrCluster);
+
     public void AddTo(Command command)
     {
         foreach (var option in (Option[])[.. Describing, _logDirectory, _mapSize]) command.Add(option);
@@ -47,9 +51,9 @@ internal sealed class EtcdRestoreFlags
 
     /// <summary>Returns the node that the options describe, with etcdutl's defaults. Its members have no client addresses.</summary>
     /// <exception cref="CommandFailedException">An option is invalid, or the options contradict each other.</exception>
-    public NodeOptions ToOptions(ParseResult parsed, string? name)
+    public NodeOptions ToOptions(ParseResult parsed, SettingSources sources)
     {
-        name ??= DefaultName;
+        var name = sources.NodeName ?? DefaultName;
         if (MembersReader.ValidateName(name) is { } nameProblem) throw Usage($"--name {nameProblem}");
         var token = parsed.GetValue(_token) ?? DefaultToken;
         if (MembersReader.ValidateName(token) is { } tokenProblem) throw Usage($"{_token.Name} {tokenProblem}");
@@ -67,8 +71,28 @@ internal sealed class EtcdRestoreFlags
             $"{_cluster.Name} has no member '{name}': set --name to one of {string.Join(", ", members.Select(member => member.Name))}.");
         if (advertised is not null && !advertised.Contains(self.PeerAddress))
             throw Usage($"{_cluster.Name} has {name} at {self.PeerAddress}, but {_peerUrls.Name} is {parsed.GetValue(_peerUrls)}.");
-        return new() { Name = name, DataDirectory = $"{name}.etcd", ClusterName = token, Members = members };
+        return ReadLimits(sources) with { Name = name, DataDirectory = $"{name}.etcd", ClusterName = token, Members = members };
     }
+
+    /// <summary>Reads the quota and other limits from variables and <c>--set</c>. The reader needs a node, so it gets a dummy.</summary>
+    private static NodeOptions ReadLimits(SettingSources sources)
+    {
+        (string Key, string Value)[] node =
+        [
+            ("node.name", "n"), ("cluster.id", "c"), ("cluster.members.n.peer", "localhost:1"), ("cluster.members.n.client", "localhost:2"),
+        ];
+        return NodeOptionsReader.Load(new SettingSources
+        {
+            Layers =
+            [
+                [.. node.Select(setting => Setting.Create(setting.Key, setting.Value, "etcdutl's options"))],
+                .. sources.Layers.Select(layer => layer.Where(setting => !IsAboutNodeOrCluster(setting)).ToArray()),
+            ],
+        });
+    }
+
+    private static bool IsAboutNodeOrCluster(Setting setting) =>
+        setting.Path is [_, var section, ..] && (KeyNames.AreSame(section, "node") || KeyNames.AreSame(section, "cluster"));
 
     private static CommandFailedException Usage(string message) => new(ExitCode.Usage, message);
 

@@ -8,7 +8,7 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Offline;
 
-/// <summary>What <c>aq snapshot status</c> shows about a verified snapshot of ActorQuorum or of etcd.</summary>
+/// <summary>The output of <c>aq snapshot status</c> for a verified snapshot of ActorQuorum or of etcd.</summary>
 internal sealed class SnapshotSummary
 {
     private readonly Field[] _fields;

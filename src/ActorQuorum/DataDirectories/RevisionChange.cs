@@ -5,7 +5,7 @@ using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>What an operator asks a restore to do with the revision, like etcdutl's options of the same names.</summary>
+/// <summary>The change of the revision during a restore, like etcdutl's options of the same names.</summary>
 /// <param name="Bump">The least amount by which the revision rises.</param>
 /// <param name="MarksCompacted">Whether the history is compacted at the new revision.</param>
 internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)

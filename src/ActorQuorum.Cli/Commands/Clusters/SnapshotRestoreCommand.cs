@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
@@ -38,7 +39,7 @@ internal sealed class SnapshotRestoreCommand
     };
 
     private readonly Option<bool> _skipHashCheck = CreateSkipHashCheck();
-    private readonly OfflineNode _node = new();
+    private readonly ConfigurationOptions _configuration = new();
     private readonly EtcdRestoreFlags _etcd = new();
 
     public static Command Build() => new SnapshotRestoreCommand().Create();
@@ -75,8 +76,7 @@ internal sealed class SnapshotRestoreCommand
         {
             _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck, OldOptions.CreateYes(),
         };
-        _node.AddTo(command, needsConfirmation: false);
-        command.Options.Single(option => option.Name == "--config").Required = false;
+        _configuration.AddTo(command);
         _etcd.AddTo(command);
         command.SetAction(parsed => OfflineNode.Run(() => Restore(parsed)));
         return command;
@@ -84,10 +84,12 @@ internal sealed class SnapshotRestoreCommand
 
     private NodeOptions LoadOptions(ParseResult parsed)
     {
-        var (flag, hasFile) = (_etcd.FindGiven(parsed), parsed.GetValue<string?>("--config") is not null);
-        if (flag is not null && hasFile)
+        var (flag, sources) = (_etcd.FindGiven(parsed), _configuration.GetSources(parsed));
+        if (flag is not null && sources.Files.Count > 0)
             throw new CommandFailedException(ExitCode.Usage, $"{flag} and --config both describe the cluster. Use only one of them.");
-        var options = hasFile ? _node.LoadOptions(parsed) : _etcd.ToOptions(parsed, parsed.GetValue<string?>("--name"));
+        var isConfigured = flag is null && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
+        var options = isConfigured ? _configuration.Load(parsed) : _etcd.ToOptions(parsed, sources);
+        foreach (var warning in options.Warnings) ErrorLine.Write(warning);
         foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because a node has no such setting.");
         return parsed.GetValue(_directory) is { Length: > 0 } directory ? options with { DataDirectory = directory } : options;
     }

@@ -11,7 +11,7 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 /// </summary>
 /// <param name="file">The database.</param>
 /// <param name="compacted">The compacted revision.</param>
-/// <param name="options">What to keep in memory.</param>
+/// <param name="options">The parts to keep in memory.</param>
 internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions options)
 {
     /// <summary>The limit for revisions, indexes and terms. It leaves room for a skip below 2^53.</summary>

@@ -15,6 +15,6 @@ internal sealed record EtcdSnapshot(KeyValueStore Store, long Index, long Term, 
     /// <summary>The size of the largest live key with its value.</summary>
     public int LargestBytes { get; init; }
 
-    /// <summary>What the operator should know before using the data.</summary>
+    /// <summary>Warnings about the data, for the operator.</summary>
     public IReadOnlyList<string> Warnings { get; init; } = [];
 }

@@ -32,7 +32,7 @@ public sealed class MoveFromEtcdTests
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
         await using var etcd = new RealEtcd();
-        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
+        await using var cluster = new RealCluster(3);
         var snapshot = Path.Combine(cluster.Folder, "etcd.db");
         await etcd.StartAsync();
         await FillAsync(etcd.ClientAddress);
@@ -40,18 +40,14 @@ public sealed class MoveFromEtcdTests
         await RunAsync(etcd.ClientAddress, $"{Root} snapshot save", snapshot);
         await etcd.StopAsync();
 
-        var members = string.Join(',', cluster.Nodes.Select(node => $"{node.Name}=http://{node.PeerAddress}"));
-        foreach (var node in cluster.Nodes)
-        {
-            await AqAsync(
-                "snapshot", "restore", snapshot, "--name", node.Name, "--data-dir", node.DataDirectory, "--initial-cluster", members,
-                "--initial-cluster-token", "e2e", "--initial-advertise-peer-urls", $"http://{node.PeerAddress}");
-        }
+        await using var first = await RestoreAndStartAsync(cluster, cluster.Nodes[0], snapshot);
+        await using var second = await RestoreAndStartAsync(cluster, cluster.Nodes[1], snapshot);
+        await using var third = await RestoreAndStartAsync(cluster, cluster.Nodes[2], snapshot);
 
-        foreach (var node in cluster.Nodes) node.Start();
-
-        foreach (var node in cluster.Nodes) await node.WaitForStartupAsync();
-        await Eventually.HoldsAsync("a member follows a leader", () => cluster.Nodes.Any(node => node.Process!.HasPrinted(" follows ")));
+        CliProcess[] members = [first, second, third];
+        foreach (var member in members) await member.WaitForOutputAsync("serving clients");
+        await Eventually.HoldsAsync(
+            "a member follows a leader", () => members.Any(member => member.HasPrinted(" follows ")), first.ToString);
         (await AskAsync(cluster.Endpoints)).ShouldBe(expected);
         (await RunAsync(cluster.Endpoints, $"{Root} get a --rev=299", exitCode: 1)).ShouldContain("compacted");
         (await RunAsync(cluster.Endpoints, "--user=root:wrong get a", exitCode: 2)).ShouldContain("authentication failed");
@@ -68,6 +64,23 @@ public sealed class MoveFromEtcdTests
         var copied = JsonNode.Parse(await AqAsync("snapshot", "status", database, "--skip-hash-check", "-o", "json"))!;
         foreach (var status in (JsonNode[])[saved, copied])
             $"{status["revision"]} {status["totalKey"]} {status["leases"]} {status["users"]}".ShouldBe("607 392 1 3");
+    }
+
+    /// <summary>Uses only the options of etcdutl and of etcd, and no configuration.</summary>
+    private static async Task<CliProcess> RestoreAndStartAsync(RealCluster cluster, RealNode node, string snapshot)
+    {
+        var (peer, client) = ($"http://{node.PeerAddress}", $"http://{node.ClientAddress}");
+        string[] shared =
+        [
+            "--name", node.Name, "--data-dir", node.DataDirectory, "--initial-advertise-peer-urls", peer,
+            "--initial-cluster", string.Join(',', cluster.Nodes.Select(member => $"{member.Name}=http://{member.PeerAddress}")),
+        ];
+        await AqAsync(["snapshot", "restore", snapshot, .. shared]);
+        return CliProcess.Start(
+        [
+            "etcd", .. shared, "--listen-peer-urls", peer, "--listen-client-urls", client, "--advertise-client-urls", client,
+            "--election-timeout", "3000",
+        ]);
     }
 
     /// <summary>Writes enough for a tree with branches, and a value that needs overflow pages.</summary>
