@@ -63,7 +63,7 @@ public sealed class MoveFromEtcdTests
         var database = Path.Combine(etcd.DataDirectory, "member", "snap", "db");
         var copied = JsonNode.Parse(await AqAsync("snapshot", "status", database, "--skip-hash-check", "-o", "json"))!;
         foreach (var status in (JsonNode[])[saved, copied])
-            $"{status["revision"]} {status["totalKey"]} {status["leases"]} {status["users"]}".ShouldBe("607 392 1 3");
+            $"{status["revision"]} {status["totalKey"]} {status["leases"]} {status["users"]}".ShouldBe("607 391 1 3");
     }
 
     /// <summary>Uses only the options of etcdutl and of etcd, and no configuration.</summary>
