@@ -23,15 +23,11 @@ internal sealed class OfflineNode
         if (numbers.ClockWarning is { } warning) Console.Error.WriteLine($"WARNING. {warning}");
     }
 
-    public void AddTo(Command command, bool needsConfirmation = true)
+    public void AddTo(Command command)
     {
         _configuration.AddTo(command);
-        if (needsConfirmation) command.Add(_yes);
+        command.Add(_yes);
     }
-
-    public bool HasConfiguration(ParseResult parsed) => _configuration.HasSource(parsed);
-
-    public string? GetName(ParseResult parsed) => _configuration.GetName(parsed);
 
     public NodeOptions LoadOptions(ParseResult parsed)
     {
