@@ -1,6 +1,6 @@
 using System.Diagnostics;
+using System.Globalization;
 using ActorQuorum.Platform.Metrics;
-using ActorQuorum.Server.Listening;
 
 namespace ActorQuorum.Server.Metrics;
 
@@ -19,8 +19,12 @@ internal static class ProcessSeries
         yield return Gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", s_startSeconds.Value);
         if (!OperatingSystem.IsLinux() || !Directory.Exists("/proc/self/fd")) yield break;
         yield return Gauge("process_open_fds", "Open file descriptors.", Directory.EnumerateFileSystemEntries("/proc/self/fd").Count());
-        if (ConnectionLimit.ReadOpenFiles(File.ReadLines("/proc/self/limits")) is { } limit)
-            yield return Gauge("process_max_fds", "The limit for open file descriptors.", limit);
+        foreach (var line in File.ReadLines("/proc/self/limits"))
+        {
+            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["Max", "open", "files", var soft, ..]
+                && long.TryParse(soft, CultureInfo.InvariantCulture, out var limit))
+                yield return Gauge("process_max_fds", "The limit for open file descriptors.", limit);
+        }
     }
 
     private static MetricFamilySnapshot Gauge(string name, string description, double value) =>
