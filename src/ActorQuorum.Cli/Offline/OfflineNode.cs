@@ -1,5 +1,4 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Clusters;
-using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;

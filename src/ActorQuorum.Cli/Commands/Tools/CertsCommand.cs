@@ -1,7 +1,6 @@
 using System.CommandLine;
 using System.Net;
 using ActorQuorum.Cli.Certificates;
-using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;

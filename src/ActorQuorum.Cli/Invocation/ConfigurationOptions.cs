@@ -1,9 +1,8 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Sources;
 
-namespace ActorQuorum.Cli.Commands.Options;
+namespace ActorQuorum.Cli.Invocation;
 
 /// <summary>The options that supply a node's settings. Variables override the files, and <c>--set</c> overrides both.</summary>
 internal sealed class ConfigurationOptions
