@@ -44,14 +44,17 @@ internal sealed class HealthService(NodeProbes probes, CallDrain drain, TimeProv
 
     private async Task WatchAsync(string service, IServerStreamWriter<HealthCheckResponse> answers, ServerCallContext call)
     {
+        // A stop cancels the call, and gRPC would then refuse to write the last status.
+        var ended = call.CancellationToken;
+        call.GetHttpContext().RequestAborted = CancellationToken.None;
         var sent = ServingStatus.Unknown;
         while (true)
         {
             var isStopping = drain.Begun.IsCompleted;
-            var (status, _) = await GetStatusAsync(service, call.CancellationToken);
+            var (status, _) = await GetStatusAsync(service, ended);
             if (status != sent) await answers.WriteAsync(new() { Status = sent = status }, CancellationToken.None);
-            if (isStopping && call.CancellationToken.IsCancellationRequested) return;
-            var pause = Task.Delay(s_watchPeriod, time, call.CancellationToken);
+            if (isStopping && ended.IsCancellationRequested) return;
+            var pause = Task.Delay(s_watchPeriod, time, ended);
             await Task.WhenAny(pause, isStopping ? pause : drain.Begun);
             if (pause.IsCanceled && !drain.Begun.IsCompleted) return;
         }

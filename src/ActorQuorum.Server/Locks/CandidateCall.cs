@@ -15,10 +15,16 @@ internal sealed class CandidateCall(QuorumStore store, CallDrain drain)
     private static readonly TimeSpan s_leaveTimeout = TimeSpan.FromSeconds(5);
     private readonly CandidateQueue _queue = new(store);
 
+    // Whether the client does not know its lease. It then cannot find its key again.
+    private bool _ownsLease;
+
     public QuorumStore Store => store;
 
-    public async Task<long> GetLeaseAsync(long lease, CancellationToken cancellationToken) =>
-        lease != 0 ? lease : await store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken);
+    public async Task<long> GetLeaseAsync(long lease, CancellationToken cancellationToken)
+    {
+        _ownsLease = lease == 0;
+        return _ownsLease ? await store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken) : lease;
+    }
 
     /// <summary>Adds the client to the queue of candidates. Joining again with the same lease reuses the existing key.</summary>
     public Task<JoinedCandidate> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken) =>
@@ -26,8 +32,8 @@ internal sealed class CandidateCall(QuorumStore store, CallDrain drain)
 
     /// <summary>
     /// Waits until the client is first in the queue. If its lease expires, the call fails with the status
-    /// <paramref name="expired"/>. If the wait fails, the client's key is deleted, unless the server is stopping. The client then keeps
-    /// its place when it retries on another member.
+    /// <paramref name="expired"/>. If the wait fails, the client's key is deleted, unless the server is stopping. A client with its
+    /// own lease then keeps its place when it retries on another member.
     /// </summary>
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedCandidate joined, Status expired, CancellationToken cancellationToken)
@@ -36,7 +42,7 @@ internal sealed class CandidateCall(QuorumStore store, CallDrain drain)
         {
             return await _queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
         }
-        catch when (!drain.IsEndingLongCalls)
+        catch when (_ownsLease || !drain.IsEndingLongCalls)
         {
             await LeaveAsync(joined.Candidate);
             throw;

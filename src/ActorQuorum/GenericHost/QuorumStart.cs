@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -15,8 +16,12 @@ internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IS
     {
         var loggers = services.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance;
 
+        // A start can wait for a host name, and the host has already taken over Ctrl-C and SIGTERM.
+        var stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
+
         // Start on the thread pool, so that the application's synchronization context cannot cause a deadlock.
-        return Task.Run(() => QuorumNode.StartAsync(options, builder, loggers, CancellationToken.None)).GetAwaiter().GetResult();
+        return Task.Run(() => QuorumNode.StartAsync(options, builder, loggers, stopping), CancellationToken.None)
+            .GetAwaiter().GetResult();
     });
 
     public NodeOptions Options => options;

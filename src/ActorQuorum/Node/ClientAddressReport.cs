@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Node;
 
@@ -21,6 +22,9 @@ internal static class ClientAddressReport
             var status = view.Status;
             if (status.Leader.IsNone || !status.CanVote) continue;
             var stored = view.CommittedClientAddress;
+
+            // A wildcard says nothing about the address that clients dial, so it never replaces a stored one.
+            if (stored is { Length: > 0 } && HostAndPort.IsWildcard(address)) return;
             if (stored == address || (string.IsNullOrEmpty(stored) && status.Members.Count == 1)) return;
             try
             {

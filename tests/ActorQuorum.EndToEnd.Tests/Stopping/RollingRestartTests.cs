@@ -13,7 +13,7 @@ public sealed class RollingRestartTests(ThreeNodes three) : IClassFixture<ThreeN
     private const int WritersPerNode = 4;
 
     // The drain has time limits, which a stalled machine can exceed. Without the drain, every round fails.
-    private const int Rounds = 3;
+    private const int Rounds = 8;
 
     private readonly RealCluster _cluster = three.Cluster;
     private readonly ConcurrentQueue<string> _failures = new();

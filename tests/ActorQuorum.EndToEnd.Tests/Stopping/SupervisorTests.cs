@@ -17,7 +17,8 @@ public sealed class SupervisorTests
         await using var process = StartService(name, node);
 
         (await ReceiveAsync(systemd)).ShouldBe("READY=1");
-        (await HealthAsync(node, "--live")).ShouldBe((0, $"{node.ClientAddress} is live"));
+        await Eventually.HoldsAsync(
+            "the node is live", async () => await HealthAsync(node, "--live") == (0, $"{node.ClientAddress} is live"));
         var (exitCode, output) = await HealthAsync(node);
         exitCode.ShouldBe(1);
         output.ShouldStartWith($"{node.ClientAddress} is not ready: member failed: the cluster has not accepted");

@@ -41,15 +41,19 @@ public sealed class DrainTests
         using var client = new WireClient(server.Address);
         var name = ByteString.CopyFromUtf8("lock");
         (await client.CallAsync(Lock, new LockRequest { Name = name })).Code.ShouldBe(0);
-        var waiter = client.CallAsync(Lock, new LockRequest { Name = name });
+        var lease = await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1));
+        var waiter = client.CallAsync(Lock, new LockRequest { Name = name, Lease = lease });
+        var withoutLease = client.CallAsync(Lock, new LockRequest { Name = name });
         var watch = client.CallAsync(ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = name } });
         await Eventually.ShouldBeAsync(
-            async () => await CountKeysAsync() == 2 && ((IServedNode)node).Watches.Count >= 2, "the waiter and the watch are waiting");
+            async () => await CountKeysAsync() == 3 && ((IServedNode)node).Watches.Count >= 3, "the waiters and the watch are waiting");
 
         await server.DrainAsync().InTime();
 
         foreach (var reply in await Task.WhenAll(waiter, watch)) (reply.Code, reply.Message).ShouldBe((14, "etcdserver: server stopped"));
-        (await CountKeysAsync()).ShouldBe(2);
+        await withoutLease;
+        await Eventually.ShouldBeAsync(async () => await CountKeysAsync() == 2, "the key that no client can find again is deleted");
+        (await node.Store.RangeAsync(StoreRange.All)).Entries.ShouldContain(entry => entry.Lease == lease);
 
         async Task<long> CountKeysAsync() => (await node.Store.RangeAsync(StoreRange.All)).Entries.Count;
     }

@@ -94,7 +94,7 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         if (options.Members.FirstOrDefault(other => other.Name == name) is not { } configured) yield break;
         if (Differs(configured.PeerAddress, stored.PeerAddress))
             yield return Describe("peer", configured.PeerAddress, stored.PeerAddress, "Without peers.dial, members dial the stored one");
-        if (Differs(configured.ClientAddress, stored.ClientAddress))
+        if (!(isSelf && options.ReportsClientAddress) && Differs(configured.ClientAddress, stored.ClientAddress))
             yield return Describe("client", configured.ClientAddress, stored.ClientAddress, "Clients are given the stored one");
 
         string Describe(string kind, string inFile, string inLog, string effect) =>
