@@ -5,6 +5,9 @@ namespace ActorQuorum.Cli.EtcdFlags;
 /// <summary>Translates the flags for members, addresses and TLS.</summary>
 internal sealed class NetworkFlags(Translation to)
 {
+    public const string DefaultName = "default";
+    public const string DefaultToken = "etcd-cluster";
+
     private const string DefaultPeerUrl = "http://localhost:2380";
     private const string DefaultClientUrl = "http://localhost:2379";
 
@@ -12,10 +15,10 @@ internal sealed class NetworkFlags(Translation to)
 
     public void Translate()
     {
-        var name = _flags["name"]?.Text ?? "default";
+        var name = _flags["name"]?.Text ?? DefaultName;
         to.Set("node.name", name, _flags["name"]);
         to.Set("node.data-dir", _flags["data-dir"]?.Text ?? $"{name}.etcd", _flags["data-dir"]);
-        to.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? "etcd-cluster", _flags["initial-cluster-token"]);
+        to.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? DefaultToken, _flags["initial-cluster-token"]);
         var client = TranslateClients();
         var members = ReadMembers(name);
         TranslatePeers(members.Values);

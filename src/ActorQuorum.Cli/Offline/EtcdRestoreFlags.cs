@@ -36,6 +36,10 @@ internal sealed class EtcdRestoreFlags
     public static bool NamesNodeOrCluster(SettingSources sources) =>
         sources.Layers.SelectMany(layer => layer).Any(IsAboutNodeOrCluster);
 
+    /// <summary>Returns the settings that etcdutl's options replace.</summary>
+    public static IEnumerable<Setting> FindReplaced(SettingSources sources) =>
+        sources.Layers.SelectMany(layer => layer).Where(IsReplaced);
+
     public void AddTo(Command command)
     {
         foreach (var option in (Option[])[.. Describing, _logDirectory, _mapSize]) command.Add(option);
@@ -71,25 +75,28 @@ internal sealed class EtcdRestoreFlags
             $"{_cluster.Name} has no member '{name}': set --name to one of {string.Join(", ", members.Select(member => member.Name))}.");
         if (advertised is not null && !advertised.Contains(self.PeerAddress))
             throw Usage($"{_cluster.Name} has {name} at {self.PeerAddress}, but {_peerUrls.Name} is {parsed.GetValue(_peerUrls)}.");
-        return ReadLimits(sources) with { Name = name, DataDirectory = $"{name}.etcd", ClusterName = token, Members = members };
+        return ReadLimits(sources, name) with { Name = name, ClusterName = token, Members = members };
     }
 
-    /// <summary>Reads the quota and other limits from variables and <c>--set</c>. The reader needs a node, so it gets a dummy.</summary>
-    private static NodeOptions ReadLimits(SettingSources sources)
+    /// <summary>Reads the directory and the limits from variables and <c>--set</c>. The reader needs a node, so it gets a dummy.</summary>
+    private static NodeOptions ReadLimits(SettingSources sources, string name)
     {
         (string Key, string Value)[] node =
         [
             ("node.name", "n"), ("cluster.id", "c"), ("cluster.members.n.peer", "localhost:1"), ("cluster.members.n.client", "localhost:2"),
+            ("node.data-dir", $"{name}.etcd"),
         ];
         return NodeOptionsReader.Load(new SettingSources
         {
             Layers =
             [
                 [.. node.Select(setting => Setting.Create(setting.Key, setting.Value, "etcdutl's options"))],
-                .. sources.Layers.Select(layer => layer.Where(setting => !IsAboutNodeOrCluster(setting)).ToArray()),
+                .. sources.Layers.Select(layer => layer.Where(setting => !IsReplaced(setting)).ToArray()),
             ],
         });
     }
+
+    private static bool IsReplaced(Setting setting) => IsAboutNodeOrCluster(setting) && !KeyNames.AreSame(setting.Path[^1], "data-dir");
 
     private static bool IsAboutNodeOrCluster(Setting setting) =>
         setting.Path is [_, var section, ..] && (KeyNames.AreSame(section, "node") || KeyNames.AreSame(section, "cluster"));

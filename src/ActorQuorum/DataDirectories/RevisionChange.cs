@@ -10,7 +10,8 @@ namespace ActorQuorum.DataDirectories;
 /// <param name="MarksCompacted">Whether the history is compacted at the new revision.</param>
 internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
 {
-    public const long MaxBump = 1_000_000_000_000_000;
+    /// <summary>Above the revisions that follow the clock after a recovery, but a revision still stays below 2^53.</summary>
+    public const long MaxBump = 4_000_000_000_000_000;
 
     /// <summary>Returns the commands that make this change to a store.</summary>
     /// <param name="revision">The revision of the store.</param>

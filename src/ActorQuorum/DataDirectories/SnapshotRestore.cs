@@ -34,9 +34,9 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
         var stored = new OfflineNodeStore.StoredState(machine, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
-        OfflineNodeStore.MakeSoloDirectory(
+        WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
             files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
-            Change.ToCommands(machine.Revision, new FreshNumbers(now, head.Created).Revision));
+            Change.ToCommands(machine.Revision, new FreshNumbers(now, head.Created).Revision)));
         return (head, identity);
     }
 
@@ -85,8 +85,36 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
         var durable = After(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
         using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
-        DataDirectoryReset.Begin(files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, machine, durable, created);
+        WriteOrRemove(identity, () => DataDirectoryReset.Begin(
+            files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, machine, durable, created));
         return identity;
+    }
+
+    /// <summary>Files left by a full disk would make the next attempt refuse the directory.</summary>
+    private void WriteOrRemove(IdentityFile identity, Action write)
+    {
+        var root = options.DataDirectory;
+        try
+        {
+            write();
+        }
+        catch (IOException)
+        {
+            try
+            {
+                if (!files.List(root).Contains(IdentityFile.Name))
+                {
+                    EraDirectories.DeleteFiles(files, DataDirectory.GetLogDirectory(root, identity.Era));
+                    EraDirectories.DeleteFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era));
+                }
+            }
+            catch (IOException)
+            {
+                // The first error is the one to report.
+            }
+
+            throw;
+        }
     }
 
     private IdentityFile CreateIdentity(ulong clusterId) =>

@@ -18,6 +18,14 @@ internal static class StoredIdentity
                 : IdentityFile.Read(files, options.DataDirectory);
     }
 
+    /// <summary>Returns a single member's settings under other names, or null if the directory was not made with those names.</summary>
+    public static NodeOptions? Rename(NodeOptions options, IdentityFile stored, string name, string clusterName)
+    {
+        if (options.Members is not [var self] || stored.MemberName != name) return null;
+        var renamed = options with { Name = name, ClusterName = clusterName, Members = [self with { Name = name }] };
+        return ClusterIdentity.Create(renamed).ClusterId == stored.ConfiguredClusterId ? renamed : null;
+    }
+
     /// <summary>
     /// Lets a founder start although its list of founders or the cluster's name has changed. It then starts like a member that joined:
     /// it learns the members from its log, and never founds a cluster.

@@ -41,6 +41,26 @@ public sealed class EtcdCommandTests : IDisposable
     }
 
     [SkippableFact]
+    public async Task A_single_member_starts_under_its_own_name_from_a_restore_that_named_none()
+    {
+        Skip.If(!RealEtcd.IsInstalled || CliProcess.Find("etcdctl") is null, RealEtcd.SkipReason);
+        var (aq, file) = (new WithVariables(), Path.Combine(_folder.Path, "etcd.db"));
+        await using (var etcd = CliProcess.StartProgram("etcd", [.. Flags(2)[1..], $"--initial-cluster=default={Peer(2)}"]))
+        {
+            await EtcdctlAsync(2, "put", "a", "1");
+            await EtcdctlAsync(2, "defrag"); // Commits the put to the database that the snapshot copies.
+            await EtcdctlAsync(2, "snapshot", "save", file);
+        }
+
+        await aq.SucceedAsync(
+            "snapshot", "restore", file, "--initial-cluster-token=etcd-cluster", "--set", $"node.data-dir={_folder.Path}/1");
+        await using var node = aq.Start([.. Flags(1), "--name=cp1", $"--initial-cluster=cp1={Peer(1)}"]);
+
+        (await EtcdctlAsync(1, "get", "a")).ShouldBe("a\n1");
+        await node.WaitForOutputAsync("ignores --name");
+    }
+
+    [SkippableFact]
     [Trait("Needs", "conda")]
     public async Task The_manifest_that_kubeadm_writes_changes_only_its_command()
     {

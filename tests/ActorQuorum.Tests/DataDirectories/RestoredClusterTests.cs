@@ -27,8 +27,10 @@ public sealed class RestoredClusterTests
         var lost = cluster.Nodes.First(node => node != leader).Status.Self.Name;
         var options = cluster.Options(lost);
         await cluster.StopAsync(lost);
+        var first = IdentityFile.Read(new LocalFileSystem(), options.DataDirectory);
         Directory.Delete(options.DataDirectory, recursive: true);
         Restore(new LocalFileSystem(), options);
+        IdentityFile.Read(new LocalFileSystem(), options.DataDirectory).Incarnation.ShouldBeGreaterThan(first.Incarnation);
         await ShouldHaveAllDataAsync(await cluster.StartAsync(lost));
 
         // An empty directory receives the restored data from the leader.

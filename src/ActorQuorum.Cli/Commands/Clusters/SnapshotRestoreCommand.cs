@@ -58,7 +58,8 @@ internal sealed class SnapshotRestoreCommand
         Print($"The new cluster is named {options.ClusterName}, and has the id {identity.ClusterId:x16}. Its members are: {names}.");
         Console.WriteLine(options.Members.Count == 1
             ? "Start the node with the same name and cluster name."
-            : "Restore the same file with the same options on every member, and check that each prints this id.\n"
+            : "Stop all members first: if this file was restored before, that cluster has the same id, and would take this member back.\n"
+                + "Restore the same file with the same options on every member, and check that each prints this id.\n"
                 + "Then start them all. The cluster elects its first leader when all members are running.");
     }
 
@@ -90,7 +91,12 @@ internal sealed class SnapshotRestoreCommand
         var options = isConfigured ? _configuration.Load(parsed) : _etcd.ToOptions(parsed, sources);
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
         foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because a node has no such setting.");
-        return parsed.GetValue(_directory) is { Length: > 0 } directory ? options with { DataDirectory = directory } : options;
+        foreach (var setting in isConfigured ? [] : EtcdRestoreFlags.FindReplaced(sources))
+            Warn($"{setting.Origin} is ignored, because {flag} describes the cluster.");
+        if (parsed.GetValue(_directory) is not { Length: > 0 } directory) return options;
+        if (isConfigured && Path.GetFullPath(directory) != Path.GetFullPath(options.DataDirectory))
+            Console.Error.WriteLine($"The configuration has another directory. Start the node with --set node.data-dir={directory}.");
+        return options with { DataDirectory = directory };
     }
 
     private int Restore(ParseResult parsed)
@@ -113,7 +119,7 @@ internal sealed class SnapshotRestoreCommand
         {
             var (head, identity) = restore.RestoreFounder(file, path);
             PrintOrigin(options, head);
-            Console.WriteLine(JumpNote);
+            Console.WriteLine("Its revision and term jump ahead of the backup's. After a later restore or recovery, use --bump-revision.");
             PrintFounders(options, identity);
         }
         else

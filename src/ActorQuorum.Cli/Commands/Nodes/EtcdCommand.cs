@@ -9,6 +9,7 @@ using ActorQuorum.Configuration.Sources;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Joining;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Http;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
@@ -50,12 +51,31 @@ internal static class EtcdCommand
 
         // As in etcd, the --initial flags count only at the first start. Operators leave them as they are, or keep them current.
         var stored = FindIdentity(options);
-        if (stored is not null) options = StoredIdentity.Keep(options, stored);
+        if (stored is not null) options = Adopt(options, stored, flags);
         var state = flags["initial-cluster-state"];
         var joins = state?.Text == "existing" && stored is null;
         var addresses = options.JoinAddresses.Count > 0 || !joins ? options.JoinAddresses : translation.JoinAddresses;
         if (joins && addresses.Count == 0) throw state!.Error("is existing, but --initial-cluster has no other member to join.");
         return (options with { JoinAddresses = addresses, Warnings = [.. flags.Notices, .. options.Warnings] }, sources);
+    }
+
+    private static NodeOptions Adopt(NodeOptions options, IdentityFile stored, FlagSet flags)
+    {
+        // The usual restore of a single etcd passes only --data-dir, and the manifest keeps its --name.
+        if (StoredIdentity.Rename(options, stored, NetworkFlags.DefaultName, NetworkFlags.DefaultToken) is { } renamed)
+        {
+            if (renamed.Name != options.Name) flags.Ignore(flags["name"], $"the data directory belongs to the member {renamed.Name}");
+            return renamed;
+        }
+
+        var kept = StoredIdentity.Keep(options, stored);
+        if (kept.KeptIdentity is not null && NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options) is null)
+        {
+            flags.Note("ignores --initial-cluster and its token, because they differ from those of the data directory. "
+                + "A restored cluster elects no leader until it has started once with the values of its restore.");
+        }
+
+        return kept;
     }
 
     private static IdentityFile? FindIdentity(NodeOptions options)
