@@ -24,9 +24,25 @@ tests:
           - { labels: '{alertname="ActorQuorumMemberDown", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumMajorityDown"}', value: 1 }
 
+  - name: one pod is no longer a target, and later none is
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x4 stale }
+      - { series: 'up{job="actorquorum", instance="b"}', values: 1x14 stale }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 12m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumMemberMissing"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 22m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumAbsent"}', value: 1 }
+
   - name: a short election is no alert, but a member that is cut off is
     interval: 1m
     input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
       - { series: 'actorquorum_leader_present{job="actorquorum", instance="a"}', values: 1 0 1 0x10 }
       - { series: 'actorquorum_peer_connected{job="actorquorum", instance="a", peer="n2"}', values: 1 1 1 0x10 }
       - { series: 'actorquorum_peer_connected{job="actorquorum", instance="b", peer="n3"}', values: 1x13 }
@@ -43,6 +59,7 @@ tests:
   - name: a member does not catch up after it lost its disk
     interval: 1m
     input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
       - { series: 'actorquorum_proven{job="actorquorum", instance="a"}', values: 0x20 }
       - { series: 'actorquorum_proven{job="actorquorum", instance="b"}', values: 0x5 1x15 }
     promql_expr_test:
@@ -57,6 +74,7 @@ tests:
   - name: a rolling restart is no alert, but an election every minute is
     interval: 1m
     input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
       - { series: 'actorquorum_leader_changes_total{job="actorquorum", instance="a"}', values: 1 2 3 4x16 5+1x20 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
@@ -70,6 +88,7 @@ tests:
   - name: the disk and the store fill up
     interval: 1m
     input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
       - { series: 'actorquorum_disk_full{job="actorquorum", instance="a"}', values: 0x15 1x15 }
       - { series: 'actorquorum_state_size_bytes{job="actorquorum", instance="a"}', values: 80x15 95x15 }
       - { series: 'actorquorum_state_quota_bytes{job="actorquorum", instance="a"}', values: 100x30 }
@@ -86,6 +105,7 @@ tests:
   - name: one disk is slow
     interval: 1m
     input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
       - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="a", le="0.25"}', values: 0+90x20 }
       - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="a", le="0.5"}', values: 0+100x20 }
       - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="a", le="+Inf"}', values: 0+100x20 }
@@ -100,6 +120,7 @@ tests:
   - name: a member's errors count, but those of its clients do not
     interval: 1m
     input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
       - { series: 'actorquorum_server_requests_total{job="actorquorum", instance="a", code="OK"}', values: 0+90x20 }
       - { series: 'actorquorum_server_requests_total{job="actorquorum", instance="a", code="Unavailable"}', values: 0+10x20 }
       - { series: 'actorquorum_server_requests_total{job="actorquorum", instance="b", code="NotFound"}', values: 0+100x20 }

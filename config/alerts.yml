@@ -20,6 +20,25 @@ groups:
           summary: "No majority of {{ $labels.job }} answers Prometheus."
           description: Start the missing members. The cluster cannot write without a majority.
 
+      # A pod that is not scheduled is no target, so the alerts above cannot see it.
+      - alert: ActorQuorumMemberMissing
+        expr: |
+          count by (job, namespace) (up{job=~".*actorquorum.*"})
+            < max_over_time(count by (job, namespace) (up{job=~".*actorquorum.*"})[1h:1m])
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Prometheus finds fewer members of {{ $labels.job }} than within the last hour."
+          description: Look for a pod that is pending. After you remove a member, this alert ends within an hour.
+
+      - alert: ActorQuorumAbsent
+        expr: absent(up{job=~".*actorquorum.*"})
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: Prometheus finds no member at all.
+          description: Look for pods that are pending, and check that the job's name contains actorquorum.
+
       - alert: ActorQuorumNoLeader
         expr: actorquorum_leader_present == 0
         for: 1m

@@ -85,14 +85,13 @@ spec:
         # The default would give the group access to all data files at each start.
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
-      # One member on each machine, if there are enough machines.
-      topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-          nodeTaintsPolicy: Honor
-          labelSelector:
-            matchLabels: { app.kubernetes.io/name: actorquorum }
+      # One member on each machine, so that losing a machine never loses the quorum. On a test cluster with fewer machines, remove this.
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app.kubernetes.io/name: actorquorum }
       containers:
         - name: actorquorum
           # The name does not resolve, so that nobody else's image is pulled. Replace it with your registry.

@@ -33,7 +33,10 @@ internal static class GrpcSeries
             methods.SelectMany(method => Enum.GetValues<StatusCode>().Select(code => CountEnded(method, code, ended[method.Path]))));
         yield return new(
             "grpc_server_handling", "s", "Duration of unary client calls.", MetricKind.Histogram, DurationBuckets.Seconds,
-            [.. methods.SelectMany(method => durations[method.Path].Select(series => series with { Tags = method.Tags }))]);
+            [.. from method in methods
+                where !method.Waits
+                from series in durations[method.Path]
+                select series with { Tags = method.Tags }]);
     }
 
     private static ILookup<string?, MetricSeriesSnapshot> GroupByMethod(IEnumerable<MetricFamilySnapshot> families, string name) =>
@@ -47,6 +50,9 @@ internal static class GrpcSeries
     private sealed record MethodName(string Service, string Name, MethodType Type)
     {
         public string Path => $"/{Service}/{Name}";
+
+        /// <summary>Whether a call waits for other clients. Its duration would trigger etcd's alert for slow requests.</summary>
+        public bool Waits => Path is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
 
         public KeyValuePair<string, object?>[] Tags =>
             [new("grpc_method", Name), new("grpc_service", Service), new("grpc_type", TypeLabel)];
