@@ -85,7 +85,7 @@ public sealed class AdministrationTests
     [Fact]
     public async Task With_users_only_root_can_send_administrative_calls()
     {
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "root" });
+        await ChangeAsync(new() { Kind = Kind.AddUser, User = "root", Secret = ByteString.CopyFrom(1) });
         await ChangeAsync(new() { Kind = Kind.GrantRole, User = "root", Role = "root" });
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = ByteString.CopyFrom(1) });
         var token = _access.Tokens.Issue(_access.State, _access.State.Users["root"]);

@@ -6,6 +6,7 @@ using ActorQuorum.Server.Etcd;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.Tests.ActorSystems;
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
@@ -28,9 +29,9 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "root" });
+        await ChangeAsync(new() { Kind = Kind.AddUser, User = "root", Secret = ByteString.CopyFrom(1) });
         await ChangeAsync(new() { Kind = Kind.GrantRole, User = "root", Role = "root" });
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "alice" });
+        await ChangeAsync(new() { Kind = Kind.AddUser, User = "alice", Secret = ByteString.CopyFrom(1) });
     }
 
     public Task DisposeAsync() => Task.CompletedTask;
@@ -107,7 +108,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Calls_from_deleted_users_are_logged_once_per_user()
     {
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n" });
+        await ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n", Secret = ByteString.CopyFrom(1) });
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var (alice, bob) = (IssueToken("alice"), IssueToken("bob\n"));
         await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
