@@ -12,7 +12,7 @@ internal sealed class TextInput : IDisposable
     private readonly TextReader _reader;
     private readonly bool _isFile;
 
-    /// <param name="name">What the input is, for messages.</param>
+    /// <param name="name">The name and source of the input, for messages.</param>
     /// <param name="reader">The text.</param>
     /// <param name="isFile">Whether the text has an end that can be waited for.</param>
     public TextInput(string name, TextReader reader, bool isFile) => (_name, _reader, _isFile) = (name, reader, isFile);
@@ -20,7 +20,7 @@ internal sealed class TextInput : IDisposable
     /// <summary>The number of the line that was read last, starting at 1.</summary>
     public int LineNumber { get; private set; }
 
-    /// <param name="what">What the input is, for messages, such as "the transaction".</param>
+    /// <param name="what">The name of the input in messages, such as "the transaction".</param>
     /// <param name="path">The file, or null for standard input.</param>
     /// <param name="maxBytes">The size above which the input is refused.</param>
     /// <exception cref="CommandFailedException">The file cannot be opened.</exception>

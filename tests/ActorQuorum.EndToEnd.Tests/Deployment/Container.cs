@@ -6,7 +6,7 @@ namespace ActorQuorum.EndToEnd.Tests.Deployment;
 /// <summary>A mount. Its kind is <c>ro</c>, <c>rw</c>, or <c>volume</c> for a writable Docker volume.</summary>
 internal sealed record Mount(string Kind, string Source, string Target);
 
-/// <summary>What a deployment file asks for. <c>User</c> is <c>UID:GID</c>.</summary>
+/// <summary>A container as a deployment file describes it. <c>User</c> is <c>UID:GID</c>.</summary>
 internal sealed record ContainerSpec(string Name, string User, string WorkingDirectory, string[] Command)
 {
     /// <summary>A shell command that prepares the file system, as root.</summary>

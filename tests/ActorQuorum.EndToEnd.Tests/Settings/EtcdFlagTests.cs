@@ -6,7 +6,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Settings;
 
-/// <summary>What etcd's flags, variables and file mean for a node. Nothing is started.</summary>
+/// <summary>The translation of etcd's flags, variables and file into settings. Nothing is started.</summary>
 public sealed class EtcdFlagTests : IDisposable
 {
     private const string Https = "--listen-client-urls https://a:1 --advertise-client-urls https://a:1 --cert-file c --key-file k";

@@ -7,7 +7,7 @@ using ActorQuorum.Configuration;
 namespace ActorQuorum.Cli.Commands.Options;
 
 /// <summary>The options that say where the nodes are and how to connect to them: addresses and certificates, or a configuration.</summary>
-/// <param name="description">What the command does with the addresses.</param>
+/// <param name="description">The start of the help text for <c>--endpoints</c>.</param>
 internal sealed class EndpointOptions(string description)
 {
     private readonly Option<string[]> _endpoints = new("--endpoints")

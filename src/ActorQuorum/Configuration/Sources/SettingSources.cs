@@ -15,6 +15,6 @@ internal sealed record SettingSources
     /// <summary>The names of the process's variables. Those that look like settings, but are not read, are reported.</summary>
     public IReadOnlyList<string> VariableNames { get; init; } = [];
 
-    /// <summary>What messages call the sources together, if there is no file.</summary>
+    /// <summary>The name of the sources in messages, if there is no file.</summary>
     public string Name { get; init; } = "configuration";
 }
