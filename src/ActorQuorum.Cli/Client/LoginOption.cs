@@ -17,7 +17,7 @@ internal static class LoginOption
         }
 
         public static Login? FromEnvironment() =>
-            Environment.GetEnvironmentVariable(Login.Variable) is { Length: > 0 } user ? Login.Parse(user) : null;
+            Environment.GetEnvironmentVariable(Login.Variable) is { Length: > 0 } user ? Login.Parse(user.TrimEnd('\r')) : null;
 
         /// <summary>Splits <c>NAME[:PASSWORD]</c>. The password can contain colons.</summary>
         public static (string Name, string? Password) Split(string user) =>

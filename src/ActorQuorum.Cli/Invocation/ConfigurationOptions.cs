@@ -63,7 +63,8 @@ internal sealed class ConfigurationOptions
         ? NodeOptionsReader.Load(GetSources(parsed))
         : throw new CommandFailedException(
             ExitCode.Usage,
-            $"there is no configuration: pass --config FILE, or set variables such as {EnvironmentSettings.Prefix}NODE__NAME.");
+            $"there is no configuration: pass --config FILE, or set variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
+            + "with two underscores between the parts.");
 
     private static Setting ToSetting(string word)
     {

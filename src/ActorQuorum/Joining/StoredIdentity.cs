@@ -36,6 +36,9 @@ internal static class StoredIdentity
 
         // With another cluster name, the ids of the configured members are wrong too.
         var members = configured.Self.Id == stored.Member ? configured.Members : [];
+
+        // A restored directory may not have founded its cluster yet. The usual error then says to use the names of the restore.
+        if (members.Count == 0 && stored.Era > 0) return options;
         return stored.MemberName != options.Name || stored.ConfiguredClusterId == configured.ClusterId
             ? options
             : options with { KeptIdentity = new(stored.ConfiguredClusterId, stored.Member, members) };

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Runs nodes in one network scenario. AddressTests starts this script in private network, mount and process namespaces.
 # Usage: networks.sh SCENARIO FOLDER BINARIES
 set -eu
@@ -28,7 +29,8 @@ lists() { aq members -o simple --endpoints "$1" >members.log && grep -F "$2" mem
 
 # As in a StatefulSet: all members have the same port, names appear late, and a name can still lead to another member.
 late_and_stale_names() {
-  local members=$(for i in 1 2 3; do member n$i n$i.test:7101 127.0.0.1:239$i; done)
+  local members
+  members=$(for i in 1 2 3; do member n$i n$i.test:7101 127.0.0.1:239$i; done)
   configure n1 "$members" 'akka.remote.socket.name-timeout = 0s'
   fails 'Cannot listen for peers on n1.test:7101: the name does not resolve' aq run -c n1.conf -n n1
   for i in 1 2 3; do configure n$i "$members" 'akka.remote.socket { name-timeout = 100s, name-check-interval = 100ms }'; done
@@ -50,7 +52,8 @@ late_and_stale_names() {
 
 # The rule that peers need TLS depends on where the node listens, and not on what it advertises.
 listen_addresses() {
-  local local_member=$(member n1 127.0.0.1:7101 127.0.0.1:2391)
+  local local_member
+  local_member=$(member n1 127.0.0.1:7101 127.0.0.1:2391)
   configure n1 "$local_member" 'actorquorum.peers.listen = "0.0.0.0:7201"'
   fails 'Peers need TLS at 0.0.0.0:7201' aq run -c n1.conf -n n1
   configure n1 "$local_member" 'akka.remote.socket { bind-hostname = 10.0.0.1, public-hostname = n1.test }'
@@ -76,6 +79,7 @@ wildcards() {
   fails 'Other members cannot dial 0.0.0.0:7103' aq member add n3=0.0.0.0:7103 --timeout 30s
   fails 'Other members cannot dial [::]:7102' aq member update n2 --peer '[::]:7102' --timeout 30s
 
+  # shellcheck disable=SC2317 # It is called by name.
   add_learner() { aq member add n3=10.0.0.3:7103,0.0.0.0:2393 --learner || lists 127.0.0.1:2391 n3; }
   eventually add_learner
   eventually lists 127.0.0.1:2392 10.0.0.3:2393
@@ -94,7 +98,7 @@ wildcards() {
   ! grep -F 'at 10.0.0.2:7202' n1.log || fail 'n1 dialled the address in its configuration'
   sed -i s/0.0.0.0:7102/10.0.0.2:7202/ n2.conf
   start n2
-  await n2 'run `aq member update n2 --peer 10.0.0.2:7202`'
+  await n2 'aq member update n2 --peer 10.0.0.2:7202'
   await n1 'Member n2 reports the peer address 10.0.0.2:7202, but this node dials 10.0.0.2:7102'
   stop n1
   echo 'actorquorum.peers.dial = ["n2=10.0.0.2:7202", "n9=10.0.0.9:7101"]' >>n1.conf

@@ -1,3 +1,4 @@
+# shellcheck shell=bash
 # Builds a container's file system, prints "ready", and keeps the namespaces alive until its input ends.
 # ContainerNetwork starts this script in private mount, network and host name namespaces.
 # Usage: container.sh ROOT BINARIES DOTNET HOSTNAME IMAGE-COMMAND [KIND SOURCE TARGET]...

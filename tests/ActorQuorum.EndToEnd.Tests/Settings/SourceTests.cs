@@ -34,6 +34,10 @@ public sealed class SourceTests : IDisposable
         await using var first = aq.Start("run");
         await first.WaitForOutputAsync("serving clients");
         await aq.SucceedAsync("put", "city", "Köln");
+
+        // After a typo, the command must not fall back to the default endpoints, which can be another cluster.
+        var typo = new WithVariables([.. settings.Append("ELECTION__TIMOUT=2s").Select(setting => "ACTORQUORUM__" + setting)]);
+        (await typo.RunAsync("health")).Errors.ShouldContain("did you mean 'election.timeout'");
         await aq.SucceedAsync("member", "add", $"n2={FreePorts.Peer(_port, 2)},{FreePorts.Client(_port, 2)}");
 
         var json = _folder.Write("appsettings.json", $$"""
@@ -90,7 +94,8 @@ public sealed class SourceTests : IDisposable
             "ACTORQUORUM__ELECTION__TIMEOUT=2s", "ACTORQUORUM__CLUSTER__ID=variable", "ACTORQUORUM__SERVER__TLS__PASSWORD=hush");
 
         var check = await aq.RunAsync(
-            "config", "check", "-c", json, "--set", "election.timeout=3 sec", "--set", "server.tls.certificate=x");
+            "config", "check", "-c", json, "--set", "election.timeout=3 sec", "--set", "server.tls.certificate=x",
+            "--set", "peers.listen=0.0.0.0:1");
 
         check.ExitCode.ShouldBe(0, check.ToString());
         check.Output.ShouldMatch("election.timeout = \"3 sec\" +# --set election.timeout\n");
@@ -98,6 +103,7 @@ public sealed class SourceTests : IDisposable
         check.Output.ShouldMatch("node.name = \"n1\" +# .*appsettings.json:2\n");
         check.Output.ShouldMatch("election.heartbeat = \"50ms\" +# default\n");
         check.Output.ShouldNotContain("hush");
+        check.Errors.ShouldContain("peers need TLS at 0.0.0.0:1");
         check.Errors.ShouldContain("x does not exist");
         NodeOptionsReader.Load(_folder.Write("copy.conf", check.Output)).Election.Timeout.ShouldBe(TimeSpan.FromSeconds(3));
         Directory.Exists($"{_folder.Path}/data").ShouldBeFalse();

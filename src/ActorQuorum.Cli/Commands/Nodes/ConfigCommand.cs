@@ -1,8 +1,10 @@
 using System.CommandLine;
+using System.Net;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -29,9 +31,20 @@ internal static class ConfigCommand
             SettingsOutput.Print(
                 [.. settings.Where(s => !parsed.GetValue(changed) || s.Source != EffectiveSettings.Default)], output.GetValue(parsed));
             foreach (var warning in options.Warnings.Concat(FindMissingFiles(options))) ErrorLine.Write(warning);
+            if (FindOpenPeerAddress(options) is { } address)
+                ErrorLine.Write($"peers need TLS at {address}, unless it is loopback: set {AkkaSection.TlsKey}, or peers.insecure.");
             return ExitCode.Ok;
         });
         return new DocumentedCommand("config", "Checks a node's configuration.", "aq config check -c config/n1.conf") { check };
+    }
+
+    /// <summary>Names are not resolved, because the configuration may be meant for another machine.</summary>
+    private static string? FindOpenPeerAddress(NodeOptions options)
+    {
+        var address = options.PeerListenAddress ?? options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
+        if (address is null || options.HasInsecurePeers || AkkaSection.HasTls(options.Akka)) return null;
+        var host = HostAndPort.Parse(address).Host;
+        return host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)) ? null : address;
     }
 
     /// <summary>These are only warnings, because the configuration may be meant for another machine.</summary>

@@ -37,6 +37,7 @@ internal static class ResetCommand
             $"""
             {options.Name} is empty. When it starts, it rejoins its cluster instead of forming a new one, and can vote once readmitted.
             If the cluster has since been recovered or restored, add the node to the new cluster and start it with --join.
+            If it has no other members, nobody can readmit it: delete {options.DataDirectory} to form a new cluster.
             """);
         return ExitCode.Ok;
     }
@@ -51,6 +52,7 @@ internal static class ResetCommand
             $"""
             {options.Name} is empty and still running. It rejoins its cluster instead of forming a new one, and can vote once readmitted.
             If the cluster has since been recovered or restored, stop the node, add it to the new cluster and start it with --join.
+            If it has no other members, nobody can readmit it: stop it, and delete {options.DataDirectory} to form a new cluster.
             """);
         return ExitCode.Ok;
     }

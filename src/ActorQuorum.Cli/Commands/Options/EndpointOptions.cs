@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
@@ -32,6 +33,13 @@ internal sealed class EndpointOptions(string description)
 
     public TlsClient? LoadTls(ParseResult parsed) => _tls.Load(parsed) ?? Find(parsed).Node?.LoadTls();
 
+    /// <summary>Whether the variables have a cluster's name and members. The default endpoints could then be another cluster.</summary>
+    private static bool NamesCluster(SettingSources sources)
+    {
+        var keys = sources.Layers.SelectMany(layer => layer).SelectMany(setting => setting.Path).Select(KeyNames.Fold).ToHashSet();
+        return keys.Contains("id") && keys.Contains("members");
+    }
+
     private (string[] Endpoints, ConfiguredNode? Node) Find(ParseResult parsed)
     {
         var isNamed = _configuration.GetName(parsed) is not null;
@@ -44,7 +52,7 @@ internal sealed class EndpointOptions(string description)
         {
             node = _configuration.HasSource(parsed) ? ConfiguredNode.Read(_configuration.GetSources(parsed)) : null;
         }
-        catch (ConfigurationException)
+        catch (ConfigurationException) when (!NamesCluster(_configuration.GetSources(parsed)))
         {
             // The variables may be only a part of a program's settings, with the rest in a file that this command was not given.
         }
