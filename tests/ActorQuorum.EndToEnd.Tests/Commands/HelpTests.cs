@@ -43,7 +43,7 @@ public sealed class HelpTests
     [Theory]
     [InlineData("", "completion")]
     [InlineData("de", "debug")]
-    [InlineData("get --name", "--namespace")]
+    [InlineData("get --names", "--namespace")]
     [InlineData("get k -o t", "table")]
     [InlineData("bench m", "mixed")]
     [InlineData("vote --sla", "--slave-script")]

@@ -93,15 +93,13 @@ internal sealed class SnapshotRestoreCommand
         foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because a node has no such setting.");
         foreach (var setting in isConfigured ? [] : EtcdRestoreFlags.FindReplaced(sources))
             Warn($"{setting.Origin} is ignored, because {flag} describes the cluster.");
-        if (parsed.GetValue(_directory) is not { Length: > 0 } directory) return options;
-        if (isConfigured && Path.GetFullPath(directory) != Path.GetFullPath(options.DataDirectory))
-            Console.Error.WriteLine($"The configuration has another directory. Start the node with --set node.data-dir={directory}.");
-        return options with { DataDirectory = directory };
+        return options;
     }
 
     private int Restore(ParseResult parsed)
     {
-        var (path, options) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
+        var (path, configured) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
+        var options = parsed.GetValue(_directory) is { Length: > 0 } directory ? configured with { DataDirectory = directory } : configured;
         var change = new RevisionChange(parsed.GetValue(_bump), parsed.GetValue(_markCompacted));
         if (change.Bump is < 0 or > RevisionChange.MaxBump)
             throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
@@ -127,6 +125,8 @@ internal sealed class SnapshotRestoreCommand
             RestoreAlone(file, path, restore, options);
         }
 
+        if (_configuration.HasSource(parsed) && Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory))
+            Console.WriteLine($"The configuration has another directory. Start the node with --set node.data-dir={options.DataDirectory}.");
         return ExitCode.Ok;
     }
 

@@ -27,7 +27,7 @@ internal static class EtcdCommand
             Name,
             "Runs one node with etcd's flags, its ETCD_ variables or its YAML file. Names each flag that it ignores, and refuses those "
             + "that would change a guarantee.",
-            "aq etcd --data-dir /var/lib/aq --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379",
+            "aq etcd --data-dir data/one --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379",
             "aq etcd --config-file etcd.conf.yml --check")
         {
             HasOwnFlags = true,
