@@ -54,6 +54,9 @@ case $page in
     start 'aq run' n4 'follows|is the leader'
     eventually has_no_learner
     run 'member remove' ;;
+  docs/reference/configuration-sources.md)
+    run 'aq config check' 'variable ACTORQUORUM__CLUSTER__ID'
+    start 'aq run' n1 'serving clients' ;;
   docs/guides/deploy.md)
     while ((next < ${#steps[@]})); do skip '' 'it would change this machine, and the tests in Deployment cover it'; done ;;
   docs/guides/elect-a-master.md)
