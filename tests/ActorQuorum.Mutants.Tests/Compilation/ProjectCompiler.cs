@@ -16,7 +16,7 @@ internal sealed class ProjectCompiler
     private static readonly ConcurrentDictionary<string, Lazy<ProjectCompiler>> Projects = new();
 
     /// <summary>The assemblies that can be mutated. Each references the ones before it.</summary>
-    private static readonly string[] Layers = ["ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum"];
+    private static readonly string[] Layers = ["ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum.Client", "ActorQuorum"];
 
     private readonly string _project;
     private readonly string _name;
