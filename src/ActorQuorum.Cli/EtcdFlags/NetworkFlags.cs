@@ -5,20 +5,14 @@ namespace ActorQuorum.Cli.EtcdFlags;
 /// <summary>Translates the flags for members, addresses and TLS.</summary>
 internal sealed class NetworkFlags(Translation to)
 {
-    public const string DefaultName = "default";
-    public const string DefaultToken = "etcd-cluster";
-
-    private const string DefaultPeerUrl = "http://localhost:2380";
-    private const string DefaultClientUrl = "http://localhost:2379";
-
     private readonly FlagSet _flags = to.Flags;
 
     public void Translate()
     {
-        var name = _flags["name"]?.Text ?? DefaultName;
+        var name = _flags["name"]?.Text ?? EtcdDefaults.Name;
         to.Set("node.name", name, _flags["name"]);
         to.Set("node.data-dir", _flags["data-dir"]?.Text ?? $"{name}.etcd", _flags["data-dir"]);
-        to.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? DefaultToken, _flags["initial-cluster-token"]);
+        to.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? EtcdDefaults.Token, _flags["initial-cluster-token"]);
         var client = TranslateClients();
         var members = ReadMembers(name);
         TranslatePeers(members.Values);
@@ -48,10 +42,10 @@ internal sealed class NetworkFlags(Translation to)
     /// <summary>Returns the advertised address.</summary>
     private EtcdUrl TranslateClients()
     {
-        EtcdUrl[] listen = [.. Urls("listen-client-urls", DefaultClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
+        EtcdUrl[] listen = [.. Urls("listen-client-urls", EtcdDefaults.ClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
         if (_flags["listen-client-urls"] is { Origin.Line: 0 } given && _flags["advertise-client-urls"] is null)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
-        var advertised = Urls("advertise-client-urls", DefaultClientUrl);
+        var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
         to.Set("server.listen", string.Join(',', listen.Select(url => url.Address)), listen[0].From);
         if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients")) TranslateClientTls(listen[0].From);
         else IgnoreAll("the client URLs are http", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth");
@@ -103,7 +97,7 @@ internal sealed class NetworkFlags(Translation to)
     private OrderedDictionary<string, EtcdUrl> ReadMembers(string name)
     {
         const string OneAddress = "a member has one peer address";
-        var own = Urls("initial-advertise-peer-urls", DefaultPeerUrl);
+        var own = Urls("initial-advertise-peer-urls", EtcdDefaults.PeerUrl);
         if (_flags["initial-cluster"] is not { } cluster) return new() { [name] = Choose(own, OneAddress) };
         var urls = cluster.Items.Select(item => item.Split('=', 2) is [var member, var url]
                 ? (Name: member, Url: EtcdUrl.Read(url, cluster))
@@ -118,7 +112,7 @@ internal sealed class NetworkFlags(Translation to)
     private void TranslatePeers(IEnumerable<EtcdUrl> members)
     {
         const string Tls = "akka.remote.socket.tls";
-        var all = Urls("listen-peer-urls", DefaultPeerUrl);
+        var all = Urls("listen-peer-urls", EtcdDefaults.PeerUrl);
         var listen = Choose(all, "a member listens for the others on one address");
         to.Set("peers.listen", listen.Address, listen.From);
         if (!EtcdUrl.RequireOneScheme([.. all, .. members], "peers"))

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.EtcdFlags;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
@@ -9,10 +10,6 @@ namespace ActorQuorum.Cli.Offline;
 /// <summary>The options of <c>etcdutl snapshot restore</c> that describe the new cluster, in place of a configuration.</summary>
 internal sealed class EtcdRestoreFlags
 {
-    private const string DefaultName = "default";
-    private const string DefaultToken = "etcd-cluster";
-    private const string DefaultPeerUrl = "http://localhost:2380";
-
     private readonly Option<string?> _cluster = new("--initial-cluster")
     {
         Description = "All members of the new cluster, as for etcd. Use it instead of a configuration.", HelpName = "NAME=URL,...",
@@ -20,7 +17,7 @@ internal sealed class EtcdRestoreFlags
 
     private readonly Option<string?> _token = new("--initial-cluster-token")
     {
-        Description = $"The name of the new cluster, as for etcd [default: {DefaultToken}].", HelpName = "NAME",
+        Description = $"The name of the new cluster, as for etcd [default: {EtcdDefaults.Token}].", HelpName = "NAME",
     };
 
     private readonly Option<string?> _peerUrls = new("--initial-advertise-peer-urls")
@@ -57,13 +54,13 @@ internal sealed class EtcdRestoreFlags
     /// <exception cref="CommandFailedException">An option is invalid, or the options contradict each other.</exception>
     public NodeOptions ToOptions(ParseResult parsed, SettingSources sources)
     {
-        var name = sources.NodeName ?? DefaultName;
+        var name = sources.NodeName ?? EtcdDefaults.Name;
         if (MembersReader.ValidateName(name) is { } nameProblem) throw Usage($"--name {nameProblem}");
-        var token = parsed.GetValue(_token) ?? DefaultToken;
+        var token = parsed.GetValue(_token) ?? EtcdDefaults.Token;
         if (MembersReader.ValidateName(token) is { } tokenProblem) throw Usage($"{_token.Name} {tokenProblem}");
         var advertised = parsed.GetValue(_peerUrls)?.Split(',').Select(url => ParseUrl(_peerUrls, url)).ToArray();
         var listed = parsed.GetValue(_cluster)?.Split(',').Select(ParseMember).ToArray()
-            ?? [new(name, advertised?[0] ?? ParseUrl(_peerUrls, DefaultPeerUrl))];
+            ?? [new(name, advertised?[0] ?? ParseUrl(_peerUrls, EtcdDefaults.PeerUrl))];
 
         // etcd lists a member once for each of its URLs. A node has only one peer address, so the first URL counts.
         MemberContact[] members = [.. listed.DistinctBy(member => member.Name)];

@@ -10,7 +10,7 @@ namespace ActorQuorum.DataDirectories;
 /// <param name="MarksCompacted">Whether the history is compacted at the new revision.</param>
 internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
 {
-    /// <summary>Above the revisions that follow the clock after a recovery, but a revision still stays below 2^53.</summary>
+    /// <summary>A recovery takes its revision from the clock. This limit is higher, and still keeps revisions below 2^53.</summary>
     public const long MaxBump = 4_000_000_000_000_000;
 
     /// <summary>Returns the commands that make this change to a store.</summary>

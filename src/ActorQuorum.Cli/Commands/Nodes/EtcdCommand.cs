@@ -62,7 +62,7 @@ internal static class EtcdCommand
     private static NodeOptions Adopt(NodeOptions options, IdentityFile stored, FlagSet flags)
     {
         // The usual restore of a single etcd passes only --data-dir, and the manifest keeps its --name.
-        if (StoredIdentity.Rename(options, stored, NetworkFlags.DefaultName, NetworkFlags.DefaultToken) is { } renamed)
+        if (StoredIdentity.Rename(options, stored, EtcdDefaults.Name, EtcdDefaults.Token) is { } renamed)
         {
             if (renamed.Name != options.Name) flags.Ignore(flags["name"], $"the data directory belongs to the member {renamed.Name}");
             return renamed;

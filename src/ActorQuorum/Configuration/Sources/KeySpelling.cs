@@ -31,7 +31,7 @@ internal sealed class KeySpelling(bool keepsCapitals)
             {
                 var (name, value) = Find([], key, assignment);
 
-                // Substitutions can refer to any root key by its own spelling. One without settings is a variable of the user's.
+                // Substitutions can refer to any root key by its own spelling. A key without settings is the user's own.
                 var isOurs = name == key || (value is ObjectNode section && (!isFile || !hasRoot || HasSettings(section)));
                 if (isFile && name != key) result.Assign([key], assignment.KeyOrigin, assignment.Value);
                 if (name == AkkaKeys.Root && !(isFile && key == name)) AddSockets(assignment.KeyOrigin, value);
