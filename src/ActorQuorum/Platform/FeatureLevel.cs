@@ -17,8 +17,11 @@ internal static class FeatureLevel
     /// <summary>The first level with write sessions and idempotency keys.</summary>
     public const int WriteSessions = 4;
 
+    /// <summary>The first level at which a node's own snapshot may refer to value files instead of containing large values.</summary>
+    public const int ValueFiles = 5;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 4;
+    public const int Current = 5;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

@@ -11,9 +11,9 @@ namespace ActorQuorum.EndToEnd.Tests.Releases;
 /// <param name="Level">The highest feature level that it supports.</param>
 internal sealed record Release(string Commit, string Command, int Level)
 {
-    /// <summary>All releases, oldest first.</summary>
+    /// <summary>The releases that are tested, oldest first. Each adds a build and a rolling upgrade to CI.</summary>
     public static readonly IReadOnlyList<Release> All =
-        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("a62e87e0", "aq", 2), new("a8279cea", "aq", 3)];
+        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("a8279cea", "aq", 3), new("b7d8b595", "aq", 4)];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();
