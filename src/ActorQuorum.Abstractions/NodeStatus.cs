@@ -41,8 +41,17 @@ public sealed partial record NodeStatus
     /// <summary>The approximate memory usage of the key-value store in bytes, including old versions.</summary>
     public long StateSizeBytes { get; init; }
 
-    /// <summary>The size in bytes at which the key-value store refuses puts.</summary>
+    /// <summary>The <see cref="StateSizeBytes"/> at which the key-value store refuses puts.</summary>
     public long StateQuotaBytes { get; init; }
+
+    /// <summary>The size of the whole key-value store in bytes: <see cref="StateSizeBytes"/> and the values on the disk.</summary>
+    public long StoreSizeBytes { get; init; }
+
+    /// <summary>The <see cref="StoreSizeBytes"/> at which the key-value store refuses puts. Null if the disk is the limit.</summary>
+    public long? DiskQuotaBytes { get; init; }
+
+    /// <summary>The size of the value files in bytes, including space that has not been reclaimed yet.</summary>
+    public long ValueFilesSizeBytes { get; init; }
 
     /// <summary>Whether this node can vote and counts toward a quorum.</summary>
     /// <remarks>A node with a new data directory cannot vote until the other members have accepted it.</remarks>

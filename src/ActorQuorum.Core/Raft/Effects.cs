@@ -90,6 +90,9 @@ internal sealed class Effects
     /// <summary>Entries to apply. They are committed and durable on this node.</summary>
     public ImmutableArray<Entry> Apply { get; set; } = [];
 
+    /// <summary>Entries to read from the disk. Answer each read with <see cref="EntriesRead"/>.</summary>
+    public List<LogRead> LogReads { get; } = [];
+
     public List<Accepted> Accepted { get; } = [];
 
     public List<Refused> Refused { get; } = [];
@@ -118,6 +121,7 @@ internal sealed class Effects
         Messages.Clear();
         Persist = null;
         Apply = [];
+        LogReads.Clear();
         Accepted.Clear();
         Refused.Clear();
         Reads.Clear();

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
@@ -32,6 +33,12 @@ internal sealed record Read(long RequestId) : RaftInput
 /// <summary>A <see cref="PersistRequest"/> and all earlier ones are durable.</summary>
 internal sealed record Persisted(long LastIndex, long Generation, long Sequence) : RaftInput;
 
+/// <summary>The answer to a <see cref="LogRead"/>.</summary>
+internal sealed record EntriesRead(MemberId Reader, ImmutableArray<Entry> Entries) : RaftInput;
+
+/// <summary>An applied entry must not be sent, for example because it is damaged. Followers get the next snapshot instead.</summary>
+internal sealed record EntryUnusable(long Index) : RaftInput;
+
 /// <summary>The state machine has applied all entries up to an index.</summary>
 internal sealed record Applied(long Index) : RaftInput;
 
@@ -59,7 +66,11 @@ internal sealed record SnapshotSent(MemberId To, SnapshotMetadata Metadata) : Ra
 internal sealed record SnapshotFailed(MemberId To) : RaftInput;
 
 /// <summary>A complete, valid snapshot has arrived from the leader of <paramref name="Term"/>.</summary>
-internal sealed record SnapshotArrived(MemberId From, long Term, SnapshotMetadata Metadata) : RaftInput;
+internal sealed record SnapshotArrived(MemberId From, long Term, SnapshotMetadata Metadata) : RaftInput
+{
+    /// <summary>Whether the state machine cannot apply its next entry, and so needs the snapshot even if the log has its entries.</summary>
+    public bool IsNeededToApply { get; init; }
+}
 
 /// <summary>The snapshot that the core asked to install is durable, and the state machine has been restored from it.</summary>
 internal sealed record SnapshotInstalled(SnapshotMetadata Metadata) : RaftInput;

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
 namespace ActorQuorum.Core.Raft;
@@ -13,6 +14,8 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     private TimeSpan _lastRound = TimeSpan.MaxValue;
 
     public MemberId Id { get; } = id;
+
+    public LogCursor Cursor { get; } = new(id);
 
     /// <summary>The follower's session (<see cref="ClusterMember.Session"/>). A new session gets a new instance.</summary>
     public long Session { get; } = session;

@@ -36,7 +36,8 @@ internal sealed partial class RaftCore
                 && follower.InFlightCount < _options.AppendWindow
                 && GetAppendBudget(follower) is > 0 and var sizeBytes)
             {
-                var entries = _log.Slice(follower.NextIndex, _log.LastIndex, sizeBytes);
+                var entries = TakeEntries(follower, sizeBytes);
+                if (entries.IsEmpty) break;
                 SendAppend(follower, entries);
                 follower.RecordSent(entries[^1].Index, _now);
             }
@@ -45,15 +46,21 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Sends a single AppendEntries to find where the logs match. The probe is empty if the follower is unreachable or may still be
-    /// installing a snapshot.
+    /// installing a snapshot, or if the entries are not in memory.
     /// </summary>
     private void Probe(Progress follower)
     {
         var omitEntries = !IsReachable(follower) || follower.MatchIndex < follower.SnapshotIndex || follower.NextIndex > _log.LastIndex;
         var sizeBytes = omitEntries ? 0 : GetAppendBudget(follower);
-        SendAppend(follower, sizeBytes == 0 ? [] : _log.Slice(follower.NextIndex, _log.LastIndex, sizeBytes));
+        SendAppend(follower, sizeBytes == 0 ? [] : TakeEntries(follower, sizeBytes));
         follower.IsProbeInFlight = true;
     }
+
+    /// <summary>Returns the follower's next entries, or none while they are read from the disk or replaced by a snapshot.</summary>
+    private ImmutableArray<Entry> TakeEntries(Progress follower, int sizeBytes) =>
+        follower.NextIndex <= _unusableIndex
+            ? []
+            : follower.Cursor.Take(_log, follower.NextIndex, _log.LastIndex, sizeBytes, _effects.LogReads);
 
     private void SendAppend(Progress follower, ImmutableArray<Entry> entries)
     {

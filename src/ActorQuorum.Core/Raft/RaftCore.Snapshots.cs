@@ -17,6 +17,7 @@ internal sealed partial class RaftCore
     private const int MaxBackoffDoublings = 4;
 
     private long _snapshotIndex;
+    private long _unusableIndex;
     private SnapshotMetadata? _installing;
 
     /// <summary>Reconciles the log with the snapshot. The node may have crashed between storing a snapshot and updating the log.</summary>
@@ -28,7 +29,9 @@ internal sealed partial class RaftCore
             $"the log starts after entry {_log.BaseIndex}, but the snapshot ends at entry {metadata.Index}");
         if (!_log.Matches(metadata.Index, metadata.Term)) _log.Reset(metadata.Index, metadata.Term);
         if (metadata.Index > 0) _memberships.Restart(metadata);
-        for (var index = Math.Max(metadata.Index, _log.BaseIndex) + 1; index <= _log.LastIndex; index++) _memberships.Appended(_log[index]);
+        foreach (var entry in durable.Entries)
+            if (entry.Index > metadata.Index && entry.Index <= _log.LastIndex)
+                _memberships.Appended(entry);
         _snapshotIndex = _applyingIndex = AppliedIndex = CommitIndex = metadata.Index;
     }
 
@@ -36,6 +39,12 @@ internal sealed partial class RaftCore
     {
         Invariant.Check(taken.Index <= CommitIndex, $"a snapshot ends at entry {taken.Index}, but the commit index is {CommitIndex}");
         _snapshotIndex = Math.Max(_snapshotIndex, taken.Index);
+        Compact();
+    }
+
+    private void OnEntryUnusable(EntryUnusable unusable)
+    {
+        _unusableIndex = Math.Max(_unusableIndex, unusable.Index);
         Compact();
     }
 
@@ -51,7 +60,7 @@ internal sealed partial class RaftCore
         foreach (var follower in _followers)
             if (NeedsRetainedEntries(follower))
                 index = Math.Min(index, Math.Max(retentionFloor, Math.Max(follower.SnapshotIndex, follower.MatchIndex)));
-        index = Math.Min(index, _log.DurableIndex);
+        index = Math.Min(Math.Max(index, Math.Min(_unusableIndex, _snapshotIndex)), _log.DurableIndex);
         if (index <= _log.BaseIndex) return;
         _log.CompactTo(index);
         _memberships.CompactedTo(index);
@@ -110,7 +119,7 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Handles a snapshot from the leader (Raft §7, figure 13). If its last entry is already committed or in the log, the snapshot is only
-    /// acknowledged, and the log is kept.
+    /// acknowledged, and the log is kept. A state machine that is stuck at an earlier entry takes the snapshot all the same.
     /// </summary>
     private void OnSnapshotArrived(SnapshotArrived arrived)
     {
@@ -118,7 +127,7 @@ internal sealed partial class RaftCore
         Follow(arrived.Term, arrived.From);
         var metadata = arrived.Metadata;
         if (_installing is not null || _hasLostEntries) return;
-        if (_log.Matches(metadata.Index, metadata.Term))
+        if (_log.Matches(metadata.Index, metadata.Term) && !(arrived.IsNeededToApply && metadata.Index > AppliedIndex))
         {
             Commit(metadata.Index);
             AcknowledgeSnapshot(metadata);
@@ -133,7 +142,9 @@ internal sealed partial class RaftCore
     {
         var metadata = installed.Metadata;
         Invariant.Check(metadata.Equals(_installing), $"a snapshot up to {metadata.Index} was installed without a request");
-        Invariant.Check(metadata.Index > _applyingIndex, $"a snapshot up to {metadata.Index} was installed after entry {_applyingIndex}");
+        Invariant.Check(
+            metadata.Index > _applyingIndex || _log.Matches(metadata.Index, metadata.Term),
+            $"a snapshot up to {metadata.Index} was installed after entry {_applyingIndex}");
         _installing = null;
         if (!_log.Matches(metadata.Index, metadata.Term))
         {
@@ -145,7 +156,7 @@ internal sealed partial class RaftCore
 
         Commit(metadata.Index);
         _snapshotIndex = Math.Max(_snapshotIndex, metadata.Index);
-        _applyingIndex = AppliedIndex = metadata.Index;
+        (_applyingIndex, AppliedIndex) = (Math.Max(_applyingIndex, metadata.Index), Math.Max(AppliedIndex, metadata.Index));
         AllowVoteByBinding();
         AcknowledgeSnapshot(metadata);
     }

@@ -16,6 +16,7 @@ internal sealed partial class RaftCore
     private readonly MembershipHistory _memberships;
     private readonly OwnCandidacy _candidacy;
     private readonly Effects _effects = new();
+    private readonly LogCursor _applyCursor = new(MemberId.None);
     private readonly List<RaftMessage> _outbox = [];
     private readonly List<RaftMessage> _onceDurable = [];
     private HardState _state;
@@ -91,6 +92,8 @@ internal sealed partial class RaftCore
             case Propose propose: OnPropose(propose); break;
             case Read read: OnRead(read); break;
             case Persisted persisted: OnPersisted(persisted); break;
+            case EntriesRead read: (read.Reader.IsNone ? _applyCursor : FindProgress(read.Reader)?.Cursor)?.OnRead(read.Entries); break;
+            case EntryUnusable unusable: OnEntryUnusable(unusable); break;
             case Applied applied: OnApplied(applied); break;
             case Unreachable unreachable: OnUnreachable(unreachable); break;
             case HandOver(var successor): OnHandOver(_memberships.Latest, successor); break;
@@ -120,6 +123,7 @@ internal sealed partial class RaftCore
         SendAcknowledgement();
         CollectPersist();
         CollectApply();
+        _log.LimitMemory(_options.LogMemoryBytes);
         ReportConfiguration();
         Watcher?.TurnEnded(_effects);
         return _effects;
@@ -221,8 +225,9 @@ internal sealed partial class RaftCore
         if (_installing is not null) return;
         var last = Math.Min(Math.Min(CommitIndex, _log.DurableIndex), AppliedIndex + _options.ApplyWindow);
         if (last <= _applyingIndex) return;
-        var entries = _log.Slice(_applyingIndex + 1, last, long.MaxValue);
-        _applyingIndex = last;
-        _effects.Apply = entries;
+        var roomBytes = _options.LogMemoryBytes - _log.SizeBetween(Math.Max(AppliedIndex, _log.BaseIndex), _applyingIndex);
+        if (roomBytes <= 0) return;
+        _effects.Apply = _applyCursor.Take(_log, _applyingIndex + 1, last, roomBytes, _effects.LogReads);
+        _applyingIndex += _effects.Apply.Length;
     }
 }

@@ -58,6 +58,12 @@ internal sealed record RaftOptions
     /// <summary>The maximum number of entries passed to the state machine but not applied yet.</summary>
     public int ApplyWindow { get; init; } = 8192;
 
+    /// <summary>
+    /// The total size of the durable entries that stay in memory. Older ones are read from the disk. The same limit applies to the
+    /// entries in the <see cref="ApplyWindow"/>.
+    /// </summary>
+    public long LogMemoryBytes { get; init; } = long.MaxValue;
+
     /// <summary>The maximum total size of uncommitted entries in a leader's log. Further proposals are refused.</summary>
     public long UncommittedSizeBytes { get; init; } = 1L << 30;
 

@@ -92,8 +92,8 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         {
             Header = node.Header(),
             Version = NodePages.ApiVersion,
-            DbSize = status.StateSizeBytes,
-            DbSizeInUse = status.StateSizeBytes,
+            DbSize = Math.Max(status.StoreSizeBytes, status.StateSizeBytes + status.ValueFilesSizeBytes),
+            DbSizeInUse = Math.Max(status.StoreSizeBytes, status.StateSizeBytes),
             Leader = status.Leader.Value,
             RaftIndex = (ulong)status.CommitIndex,
             RaftTerm = (ulong)status.Term,

@@ -32,7 +32,7 @@ internal static class SnapshotStream
         var chunk = new byte[ChunkBytes];
         for (long offset = 0; offset < export.SizeBytes;)
         {
-            var read = export.Read(offset, chunk);
+            var read = await export.ReadAsync(offset, chunk);
             offset += read;
             var response = new SnapshotResponse
             {

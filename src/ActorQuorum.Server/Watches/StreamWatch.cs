@@ -1,3 +1,4 @@
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;
@@ -26,4 +27,6 @@ internal sealed class StreamWatch(long id)
     public bool IsQuiet { get; set; } = true;
 
     public bool IsClosed { get; set; }
+
+    public KeyVersion? GetPrevious(KeyVersion change) => WantsPrevious ? Changes.GetPrevious(change) : null;
 }

@@ -225,7 +225,7 @@ internal sealed class WatchStream : IDisposable
         if (_changes.Capacity > 2 * MaxChanges) _changes.Capacity = 0;
     }
 
-    /// <summary>Sends the changes that were read. Returns false if there is no memory for them now.</summary>
+    /// <summary>Sends the changes that were read. Returns false if they must be read again, for example for lack of memory.</summary>
     private async ValueTask<bool> SendEventsAsync(StreamWatch watch)
     {
         var header = Header(watch.Changes.Next - 1);
@@ -237,18 +237,19 @@ internal sealed class WatchStream : IDisposable
 
             if (first > 0) await _output.TakeMemoryAsync(sizeBytes);
             else if (!_output.TryTakeMemory(sizeBytes)) return false;
-            var events = new List<byte[]>(next - first);
-            for (var i = first; i < next; i++) events.Add(_events.Encode(_changes[i], GetPrevious(watch, _changes[i])));
+            if (await _events.TryEncodeAsync(_hub.Reader, watch, _changes[first..next], _cancellationToken) is not { } events)
+            {
+                // Reading again reports the compaction, but would repeat fragments that were sent.
+                return first == 0 ? false : throw new QuorumException(QuorumError.TimedOut, "the events were compacted while being sent");
+            }
+
             await _output.WriteAsync(new(header, watch.Id) { Events = events, IsFragment = next < _changes.Count });
         }
 
         return true;
     }
 
-    private static long GetSize(StreamWatch watch, KeyVersion change) => EventAnswer.GetSize(change, GetPrevious(watch, change));
-
-    private static KeyVersion? GetPrevious(StreamWatch watch, KeyVersion change) =>
-        watch.WantsPrevious ? watch.Changes.GetPrevious(change) : null;
+    private static long GetSize(StreamWatch watch, KeyVersion change) => EventAnswer.GetSize(change, watch.GetPrevious(change));
 
     /// <summary>Starts the timer for progress notifications, unless it is already running.</summary>
     private void StartProgressTimer()

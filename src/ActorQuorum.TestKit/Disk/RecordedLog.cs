@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Log;
@@ -63,6 +64,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
         _written.AddRange(batch);
         inner.Write(batch);
     }
+
+    public ImmutableArray<Entry> Read(int group, long from, long last, int sizeBytes) => inner.Read(group, from, last, sizeBytes);
 
     public void Flush()
     {

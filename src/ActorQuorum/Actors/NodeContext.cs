@@ -13,6 +13,7 @@ internal sealed class NodeContext(ActorSystem system, TimeProvider time, NodeLif
     private readonly long _started = time.GetTimestamp();
     private volatile bool _isStorageBusy;
     private volatile bool _areSnapshotsBusy;
+    private volatile bool _areValuesBeingWritten;
 
     public TimeProvider Time => time;
 
@@ -45,6 +46,13 @@ internal sealed class NodeContext(ActorSystem system, TimeProvider time, NodeLif
 
     /// <summary>The same for the SnapshotActor.</summary>
     public bool AreSnapshotsBusy { get => _areSnapshotsBusy; set => _areSnapshotsBusy = value; }
+
+    /// <summary>Whether the SnapshotActor knows that new values are waiting. The StorageActor sets it when it wakes that actor.</summary>
+    public bool AreValuesBeingWritten
+    {
+        get => _areValuesBeingWritten;
+        set => _areValuesBeingWritten = value;
+    }
 
     /// <summary>The approximate size of each actor's mailbox.</summary>
     public IEnumerable<(string Actor, int Waiting)> Mailboxes =>

@@ -33,7 +33,7 @@ public sealed record SnapshotOptions
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
     /// <summary>
-    /// Caps the size limits relative to the store's quota, so that the in-memory log cannot exhaust the process's memory.
+    /// Caps the size limits relative to the store's quota, so that the log of a node without a disk cannot exhaust its memory.
     /// </summary>
     internal SnapshotOptions LimitToQuota(long quotaBytes) => this with
     {

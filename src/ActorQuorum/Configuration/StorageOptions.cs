@@ -10,7 +10,7 @@ public enum StorageKind
     Memory,
 }
 
-/// <summary>The settings of the write-ahead log.</summary>
+/// <summary>The settings of the write-ahead log and of the store.</summary>
 public sealed record StorageOptions
 {
     /// <summary>The size at which the log starts a new segment (<c>storage.segment-size</c>).</summary>
@@ -20,17 +20,49 @@ public sealed record StorageOptions
     public long ReserveBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The memory that the key-value store can use before puts are refused (<c>storage.quota</c>). Null means a quarter of the memory
-    /// available to the process.
+    /// The memory that the key-value store can use before puts are refused (<c>storage.quota</c>). Values on the disk do not count. Null
+    /// means two fifths of the memory available to the process, or a quarter for a node without a disk.
     /// </summary>
     public long? QuotaBytes { get; init; }
+
+    /// <summary>
+    /// The size of the whole store, with its values on the disk, at which puts are refused (<c>storage.disk-quota</c>). Null means that
+    /// the disk is the limit.
+    /// </summary>
+    public long? DiskQuotaBytes { get; init; }
+
+    /// <summary>
+    /// The memory for recently used values (<c>storage.cache-size</c>). Null means a sixteenth of the memory available to the process,
+    /// but at most 128 MiB.
+    /// </summary>
+    public long? CacheSizeBytes { get; init; }
+
+    /// <summary>The bytes per second for reclaiming space, and separately for checking values (<c>storage.maintenance-rate</c>).</summary>
+    public long MaintenanceRateBytes { get; init; } = 32L << 20;
 
     /// <summary>How often the members compare and repair their states (<c>storage.check-interval</c>). Null disables the check.</summary>
     public TimeSpan? CheckInterval { get; init; } = TimeSpan.FromHours(1);
 
+    /// <summary>The size of the largest value that stays in memory. Only tests and the simulator change it.</summary>
+    internal int InlineBytes { get; init; } = 64;
+
+    /// <summary>The total size at which new values are written. Only tests and the simulator change it.</summary>
+    internal int ValueBatchBytes { get; init; } = 256 << 10;
+
+    /// <summary>The size of the newest entries, which stay in memory. Only tests and the simulator change it.</summary>
+    internal long LogMemoryBytes { get; init; } = 8 << 20;
+
     /// <summary>
-    /// A quarter of the memory available to the process, which the GC derives from physical memory and any container or heap limit.
-    /// The rest is for the log, for requests, and for a second copy of the state while a snapshot is installed.
+    /// The default quota of a node with a disk. The rest of the memory is for requests, for the cache, and for a second index while a
+    /// snapshot is installed.
     /// </summary>
-    internal static long DefaultQuotaBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 4;
+    internal static long DefaultQuotaBytes => AvailableBytes / 5 * 2;
+
+    /// <summary>The GC derives this from physical memory and any container or heap limit.</summary>
+    private static long AvailableBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
+    /// <summary>A node without a disk also needs memory for its log and for whole snapshots.</summary>
+    internal long GetQuotaBytes(StorageKind kind) => QuotaBytes ?? (kind == StorageKind.Disk ? DefaultQuotaBytes : AvailableBytes / 4);
+
+    internal long GetCacheBytes() => CacheSizeBytes ?? Math.Min(AvailableBytes / 16, 128 << 20);
 }

@@ -1,19 +1,23 @@
 using System.Globalization;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>The log and snapshot directories inside a data directory. Each era has its own pair (docs/snapshots.md, "Eras").</summary>
+/// <summary>The directories for the log, the snapshots and the values. Each era has its own (docs/snapshots.md, "Eras").</summary>
 internal static class EraDirectories
 {
     private const string LogName = "log";
     private const string SnapshotsName = "snapshots";
+    private const string ValuesName = "values";
 
     public static string GetLogPath(string root, int era) => Path.Combine(root, GetName(LogName, era));
 
     public static string GetSnapshotPath(string root, int era) => Path.Combine(root, GetName(SnapshotsName, era));
+
+    public static string GetValuePath(string root, int era) => Path.Combine(root, GetName(ValuesName, era));
 
     /// <summary>
     /// Returns the names of all log and snapshot directories that contain data. An empty first segment in the first era does not count,
@@ -60,6 +64,7 @@ internal static class EraDirectories
             if (other < 0) continue;
             DeleteFiles(files, GetLogPath(root, other));
             DeleteFiles(files, GetSnapshotPath(root, other));
+            DeleteFiles(files, GetValuePath(root, other));
         }
     }
 
@@ -69,6 +74,7 @@ internal static class EraDirectories
         foreach (var name in files.ListIfExists(directory))
         {
             var isOwn = SegmentHeader.ParseFileName(name) is not null || SnapshotFiles.ParseIndex(name) is not null
+                || ValueFiles.ParseNumber(name) is not null
                 || Path.GetExtension(name) is SegmentFile.TempSuffix or SnapshotFiles.PartSuffix;
             if (isOwn) files.Delete(Path.Combine(directory, name));
         }

@@ -11,13 +11,13 @@ namespace ActorQuorum.DataDirectories;
 internal static class MissingProcessors
 {
     /// <summary>Lists each missing processor with the first entry that needs it. Returns null if none is missing.</summary>
-    public static string? Describe(DurableState durable, KeyValueStore machine)
+    public static string? Describe(IEnumerable<Entry> entries, KeyValueStore machine)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var descriptions = new List<string>();
-        foreach (var entry in durable.Entries)
+        foreach (var entry in entries)
         {
-            if (entry.Index <= durable.Snapshot.Index || entry.Kind != EntryKind.Command) continue;
+            if (entry.Kind != EntryKind.Command) continue;
             _ = machine.Validate(entry.Payload, out var processor);
             if (processor is null || ProcessorSet.Contains(machine.Processors, processor) || !seen.Add(processor)) continue;
 

@@ -1,8 +1,10 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 
@@ -19,6 +21,7 @@ internal sealed class NodeStorage : IDisposable
         ClusterId = clusterId;
         Incarnation = incarnation;
         Durable = durable;
+        RecoveredIndex = durable.LastIndex;
         Log = log;
         _directory = directory;
     }
@@ -29,7 +32,11 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>The <see cref="DataDirectory.Incarnation"/>. In-memory storage gets a new value each time it is opened.</summary>
     public ulong Incarnation { get; }
 
+    /// <summary>The recovered state. The commands of a long log are not loaded: <see cref="ReadEntries"/> returns them.</summary>
     public DurableState Durable { get; private set; }
+
+    /// <summary>The last index of the log at the start.</summary>
+    public long RecoveredIndex { get; }
 
     /// <summary>Whether the directory was reset. A reset node never bootstraps a new cluster.</summary>
     public bool IsReset { get; private init; }
@@ -38,6 +45,9 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
     public SnapshotFiles? Snapshots { get; private init; }
+
+    /// <summary>Null for an in-memory node.</summary>
+    public ValueStore? Values { get; private init; }
 
     /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
@@ -60,7 +70,7 @@ internal sealed class NodeStorage : IDisposable
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
         try
         {
-            var storage = Open(files, directory, options.Log.SegmentSizeBytes, machine);
+            var storage = Open(files, directory, options.Log, machine);
             ThrowIfProcessorMissing(storage, directory, self.Name, machine);
             storage.NameFounders(identity);
             if (EtcdDirectory.Find(files, directory.Root, self.Name) is { } etcd)
@@ -76,17 +86,26 @@ internal sealed class NodeStorage : IDisposable
 
     /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
     public static NodeStorage Open(
-        IFileSystem files, DataDirectory directory, long segmentSizeBytes, KeyValueStore machine, bool isOwner = true)
+        IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore machine, bool isOwner = true)
     {
         var identity = directory.Identity;
         var notes = new List<string>();
-        var snapshots = new SnapshotFiles(files, directory.SnapshotDirectory, identity.ClusterId);
+        var values = machine.Values = new(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()
+        {
+            InlineBytes = options.InlineBytes,
+            BatchBytes = options.ValueBatchBytes,
+            FileBytes = options.SegmentSizeBytes,
+            CacheBytes = options.GetCacheBytes(),
+            ReserveBytes = options.ReserveBytes / 2,
+        });
+        var snapshots = new SnapshotFiles(files, directory.SnapshotDirectory, identity.ClusterId, values);
         var log = WriteAheadLog.Open(files, directory.LogDirectory, new()
         {
             ClusterId = identity.ClusterId,
             Member = identity.Member,
             Incarnation = identity.Incarnation,
-            SegmentSizeBytes = segmentSizeBytes,
+            SegmentSizeBytes = options.SegmentSizeBytes,
+            MemoryBytes = options.LogMemoryBytes,
         }, out var recovered);
         try
         {
@@ -95,24 +114,44 @@ internal sealed class NodeStorage : IDisposable
             var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
+            values.Files.DeleteUnopened();
             log.TakeTrimJob()?.Invoke();
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
-                IsReset = identity.IsReset, Snapshots = snapshots, Notes = notes,
+                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes,
             };
         }
         catch
         {
             log.Dispose();
+            values.Dispose();
             throw;
         }
     }
 
+    /// <summary>Returns the recovered entries after an index, with their commands. It reads about a megabyte at a time.</summary>
+    public IEnumerable<Entry> ReadEntries(long after)
+    {
+        for (var next = after + 1; next <= Durable.LastIndex;)
+        {
+            var recovered = Durable.Entries[(int)(next - Durable.Base.Index - 1)];
+            var entries = recovered.UnloadedBytes == 0 ? [recovered] : Log.Read(Group, next, Durable.LastIndex, 1 << 20);
+            Invariant.Check(!entries.IsEmpty, $"the recovered entry {next} is not in the log");
+            foreach (var entry in entries) yield return entry;
+            next += entries.Length;
+        }
+    }
+
+    /// <summary>Frees the recovered commands once the core has taken them over.</summary>
+    public void ForgetCommands() =>
+        Durable = Durable with { Entries = [.. Durable.Entries.Where(entry => entry.Kind != EntryKind.Command)] };
+
     /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
     private static void ThrowIfProcessorMissing(NodeStorage storage, DataDirectory directory, string name, KeyValueStore machine)
     {
-        if (MissingProcessors.Describe(storage.Durable, machine) is not { } missing) return;
+        if (MissingProcessors.Describe(storage.ReadEntries(storage.Durable.Snapshot.Index), machine) is not { } missing) return;
         storage.Log.Dispose();
+        storage.Values!.Dispose();
         throw new DataDirectoryException(
             $"The log in {directory.LogDirectory} needs processors that this build of {name} does not have: {missing}. "
             + $"Without them, the state of {name} would differ from the other members. "
@@ -132,6 +171,10 @@ internal sealed class NodeStorage : IDisposable
         Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = Membership.Empty.With(founders) } };
     }
 
-    /// <summary>Unlocks the directory. It does not close the log, which the log writer owns.</summary>
-    public void Dispose() => _directory?.Dispose();
+    /// <summary>Closes the value files and unlocks the directory. It does not close the log, which the log writer owns.</summary>
+    public void Dispose()
+    {
+        Values?.Dispose();
+        _directory?.Dispose();
+    }
 }

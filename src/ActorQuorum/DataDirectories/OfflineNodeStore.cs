@@ -19,6 +19,7 @@ internal sealed class OfflineNodeStore : IDisposable
     private readonly DataDirectory _directory;
     private readonly ClusterIdentity _configured;
     private readonly long _segmentSizeBytes;
+    private NodeStorage? _storage;
 
     private OfflineNodeStore(IFileSystem files, DataDirectory directory, ClusterIdentity configured, long segmentSizeBytes)
     {
@@ -72,9 +73,11 @@ internal sealed class OfflineNodeStore : IDisposable
     public StoredState Read()
     {
         var machine = new KeyValueStore();
-        using NodeStorage storage = NodeStorage.Open(_files, _directory, _segmentSizeBytes, machine, isOwner: false);
-        storage.Log.Dispose();
-        return new StoredState(machine, storage.Durable);
+        _storage?.Dispose();
+        _storage = NodeStorage.Open(
+            _files, _directory, new() { SegmentSizeBytes = _segmentSizeBytes, LogMemoryBytes = long.MaxValue }, machine, isOwner: false);
+        _storage.Log.Dispose();
+        return new StoredState(machine, _storage.Durable);
     }
 
     /// <summary>
@@ -110,7 +113,11 @@ internal sealed class OfflineNodeStore : IDisposable
         },
         _segmentSizeBytes);
 
-    public void Dispose() => _directory.Dispose();
+    public void Dispose()
+    {
+        _storage?.Dispose();
+        _directory.Dispose();
+    }
 
     /// <summary>Writes a new era in which the node is a cluster of one. Its log ends with the commands that skip revisions.</summary>
     public static void MakeSoloDirectory(

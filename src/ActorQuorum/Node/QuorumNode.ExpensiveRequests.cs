@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
@@ -16,13 +17,14 @@ public sealed partial class QuorumNode
 #pragma warning restore CA2213
 
     private async Task<CommandResult> QueryExpensiveAsync(
-        KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+        ValueReader reader, KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
         try
         {
-            return await _expensiveQueries
-                .RunAsync(() => view.RefuseIfExcessive(query) ?? view.Query(query), _options.Limits.RequestTimeout, cancellationToken)
-                .ConfigureAwait(false);
+            return await reader.RetryAsync(
+                () => _expensiveQueries.RunAsync(
+                    () => view.RefuseIfExcessive(query) ?? view.Query(query), _options.Limits.RequestTimeout, cancellationToken),
+                cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

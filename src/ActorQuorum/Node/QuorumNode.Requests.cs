@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Remoting.Messages;
@@ -10,6 +11,8 @@ namespace ActorQuorum;
 /// <content>Commands and queries, with individual or batched completion.</content>
 public sealed partial class QuorumNode
 {
+    private const int MaxQueryAttempts = 3;
+
     private readonly AnswerBatches _batches = new();
 
     /// <inheritdoc/>
@@ -43,24 +46,40 @@ public sealed partial class QuorumNode
     {
         var kind = Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query;
         using var permit = Admit(query, cancellationToken);
-        KeyValueView? view = null;
-        if (kind == RequestKind.Query && consistency == Consistency.Serializable)
+        for (var attempt = 1; ; attempt++)
         {
-            // Yield, because a program that reads in a loop would otherwise never return to its caller.
-            if (batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-            _services.Tally.RecordSerializableRead();
-            view = _instance.TryRead();
-        }
+            var instance = _instance;
+            KeyValueView? view = null;
+            if (kind == RequestKind.Query && consistency == Consistency.Serializable)
+            {
+                // Yield, because a program that reads in a loop would otherwise never return to its caller.
+                if (batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                _services.Tally.RecordSerializableRead();
+                view = instance.TryRead();
+            }
 
-        if (view is null)
-        {
-            using var request = _instance.Ask(kind, consistency, query, batches, cancellationToken);
-            var answer = await request.Task.ConfigureAwait(false);
-            if ((view = answer.View) is null) return answer.Result!;
-        }
+            if (view is null)
+            {
+                using var request = instance.Ask(kind, consistency, query, batches, cancellationToken);
+                var answer = await request.Task.ConfigureAwait(false);
+                if ((view = answer.View) is null) return answer.Result!;
+            }
 
-        return view.IsExpensive(query)
-            ? await QueryExpensiveAsync(view, query, cancellationToken).ConfigureAwait(false)
-            : view.Query(query);
+            try
+            {
+                return view.IsExpensive(query)
+                    ? await QueryExpensiveAsync(instance.Reader, view, query, cancellationToken).ConfigureAwait(false)
+                    : await instance.Reader.RunAsync((view, query), static read => read.view.Query(read.query), cancellationToken)
+                        .ConfigureAwait(false);
+            }
+            catch (ValueUnavailableException failure)
+            {
+                // The value may have been compacted during the read. A newer view then does not need it.
+                if (attempt < MaxQueryAttempts) continue;
+                return failure.Problem == ValueProblem.Damaged
+                    ? Refusal.ValueLost.At(view.Revision)
+                    : throw Refused(QuorumError.TimedOut, "the values were compacted while they were read; retry, or ask for fewer keys");
+            }
+        }
     }
 }

@@ -1,7 +1,9 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 
@@ -31,7 +33,13 @@ internal static class StoreWatch
             {
                 var end = first + 1;
                 while (end < changes.Count && changes[end].ModRevision == changes[first].ModRevision) end++;
-                yield return new(changes[first].ModRevision, [.. changes[first..end].Select(change => ToChange(change, watch))]);
+                if (await TryLoadAsync(hub.Reader, changes[first..end], watch, cancellationToken).AnyContext() is not { } loaded)
+                {
+                    (watch.Next, state) = (changes[first].ModRevision, WatchState.Behind);
+                    break;
+                }
+
+                yield return loaded;
                 first = end;
             }
 
@@ -39,6 +47,24 @@ internal static class StoreWatch
             if (state == WatchState.UpToDate && watch.TryWait()) await signal.WaitAsync(cancellationToken).AnyContext();
         }
     }
+
+    /// <summary>Reads the values of one revision. Returns null if they have been compacted in the meantime.</summary>
+    private static async Task<StoreChanges?> TryLoadAsync(
+        ValueReader reader, List<KeyVersion> changes, Watch watch, CancellationToken cancellationToken)
+    {
+        try
+        {
+            watch.ThrowIfTooLarge(changes, withPrevious: true);
+            return await reader.RunAsync((changes, watch), Load, cancellationToken).ConfigureAwait(false);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return failure.Problem == ValueProblem.Gone ? null : throw new QuorumException(QuorumError.Refused, Refusal.ValueLost.Error);
+        }
+    }
+
+    private static StoreChanges Load((List<KeyVersion> Changes, Watch Watch) revision) =>
+        new(revision.Changes[0].ModRevision, [.. revision.Changes.Select(change => ToChange(change, revision.Watch))]);
 
     private static CompactedException Compacted(Watch watch)
     {

@@ -33,6 +33,7 @@ internal sealed class NodeSetup(
         new(storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0))
         {
             StoredMembers = storage.Durable.LatestMembership(),
+            Values = store.Values,
         };
 
     public ulong Seed { get; init; }
@@ -48,7 +49,10 @@ internal sealed class NodeSetup(
     /// <summary>Null if the node does not persist snapshots.</summary>
     public SnapshotFiles? Snapshots { get; init; } = storage.Snapshots;
 
-    public SnapshotOptions SnapshotOptions { get; } = options.Snapshot.LimitToQuota(store.QuotaBytes);
+    public SnapshotOptions SnapshotOptions { get; } =
+        options.Storage == StorageKind.Disk ? options.Snapshot : options.Snapshot.LimitToQuota(store.QuotaBytes);
+
+    public long LogMemoryBytes => options.Storage == StorageKind.Disk ? options.Log.LogMemoryBytes : long.MaxValue;
 
     /// <summary>Null if there is no disk.</summary>
     public DiskGauge? Disk { get; init; }
@@ -91,6 +95,7 @@ internal sealed class NodeSetup(
         AppendWindow = options.Limits.AppendWindow,
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
+        LogMemoryBytes = LogMemoryBytes,
         TrailingEntries = SnapshotOptions.TrailingEntries,
         TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,
         HeldEntries = SnapshotOptions.HeldEntries,

@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Roles;
@@ -76,6 +77,12 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
 
     public long LogSizeBytes { get; set; }
 
+    /// <summary>Null if the node has no disk.</summary>
+    public ValueStore? Values { get; init; }
+
+    /// <summary>The size of the value files, as the SnapshotActor last saw it.</summary>
+    public long ValueFilesBytes { get; set; }
+
     public NodeStatus Status
     {
         get
@@ -97,6 +104,9 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
                 LogSizeBytes = LogSizeBytes,
                 StateSizeBytes = state.SizeBytes,
                 StateQuotaBytes = state.QuotaBytes,
+                StoreSizeBytes = state.StoreBytes,
+                DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? null : state.DiskQuotaBytes,
+                ValueFilesSizeBytes = ValueFilesBytes,
                 CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
                 Trouble = core.Trouble,
                 Origin = Origin,

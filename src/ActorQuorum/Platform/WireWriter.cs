@@ -38,6 +38,14 @@ internal ref struct WireWriter(Span<byte> buffer)
         }
     }
 
+    /// <summary>Returns the space of a bytes field, for the caller to fill.</summary>
+    public Span<byte> Reserve(int field, int length)
+    {
+        Length(field, length);
+        Position += length;
+        return _buffer.Slice(Position - length, length);
+    }
+
     /// <summary>Starts a message field. Write its <paramref name="length"/> bytes next.</summary>
     public void Length(int field, int length)
     {

@@ -15,7 +15,7 @@ internal static class PeerRouting
     public static string ActorFor(PeerMessage message) => message switch
     {
         Consensus or Ballot => Election,
-        SnapshotMessage => Snapshots,
+        SnapshotMessage or ValueMessage => Snapshots,
         _ => Node,
     };
 

@@ -1,5 +1,7 @@
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Requests;
 
@@ -13,10 +15,11 @@ internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumE
     public void Failed(QuorumError error, string why) => failed(error, why);
 }
 
-/// <summary>An open snapshot that any thread can read. The file is kept until this object is disposed.</summary>
+/// <summary>An open snapshot that one thread at a time can read. The file is kept until this object is disposed.</summary>
 internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<SnapshotExport> onDisposed) : IDisposable
 {
     private readonly CancellationTokenSource _aborted = new();
+    private readonly ReaderThreads _threads = new();
     private volatile string? _reason;
     private int _isDisposed;
 
@@ -24,7 +27,7 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
 
     public SnapshotHeader Head => snapshot.Header;
 
-    public long SizeBytes => snapshot.SizeBytes;
+    public long SizeBytes { get; } = file.Length;
 
     /// <summary>Cancelled when the node has to reclaim the file's disk space. The reader must then dispose this object.</summary>
     public CancellationToken Aborted => _aborted.Token;
@@ -34,8 +37,23 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
     public int Read(long offset, Span<byte> buffer)
     {
         ThrowIfAborted();
-        return file.Read(offset, buffer);
+        try
+        {
+            return file.Read(offset, buffer);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            throw failure.Problem == ValueProblem.Gone
+                ? new QuorumException(QuorumError.Stopped, "the node has stopped", failure)
+                : new QuorumException(
+                    QuorumError.Refused,
+                    "a value on this member's disk is damaged; save the snapshot from another member, or again when the value is healed",
+                    failure);
+        }
     }
+
+    /// <summary>Like <see cref="Read"/>, but on a thread that may wait for the disk.</summary>
+    public Task<int> ReadAsync(long offset, byte[] buffer) => _threads.RunAsync(() => Read(offset, buffer), CancellationToken.None);
 
     public void ThrowIfAborted()
     {

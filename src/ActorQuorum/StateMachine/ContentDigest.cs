@@ -15,7 +15,7 @@ internal static class ContentDigest
     /// <summary>
     /// Increment this version when the hash or the effect of a command changes. Digests with different versions are not compared.
     /// </summary>
-    public const uint Format = 2;
+    public const uint Format = 3;
 
     private const int MinBytes = 100;
 
@@ -72,7 +72,8 @@ internal static class ContentDigest
     }
 
     /// <summary>Hashes a key and its readable versions up to a revision. Returns the approximate number of bytes hashed.</summary>
-    public static long Add(IncrementalHash hash, IndexSlot slot, long compacted, long revision = long.MaxValue)
+    /// <remarks>With <paramref name="usesChecksums"/>, it hashes the checksum of each value, and so does not read the disk.</remarks>
+    public static long Add(IncrementalHash hash, IndexSlot slot, long compacted, long revision = long.MaxValue, bool usesChecksums = false)
     {
         var bytes = (long)MinBytes;
         var newest = slot.Newest;
@@ -94,9 +95,10 @@ internal static class ContentDigest
             Add(hash, version.CreateRevision);
             Add(hash, version.Version);
             Add(hash, version.Lease);
-            Add(hash, version.Value.Length);
-            hash.AppendData(version.Value.Span);
-            bytes += MinBytes + version.Value.Length;
+            Add(hash, version.ValueLength);
+            if (usesChecksums) Add(hash, version.Crc);
+            else hash.AppendData(version.Read(keeps: false).Span);
+            bytes += MinBytes + (usesChecksums && version.Reference is not null ? 0 : version.ValueLength);
             if (version.ModRevision <= compacted)
             {
                 break;

@@ -22,7 +22,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
         for (var end = HashedBytes + budgetBytes; HashedBytes < end;)
         {
             if (!_keys.MoveNext()) return false;
-            HashedBytes += ContentDigest.Add(_hash, _keys.Current, view.Compacted, revision);
+            HashedBytes += ContentDigest.Add(_hash, _keys.Current, view.Compacted, revision, usesChecksums: true);
         }
 
         return true;

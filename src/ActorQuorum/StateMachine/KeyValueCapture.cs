@@ -43,6 +43,8 @@ internal sealed class KeyValueCapture(KeyValueView view, IEnumerable<Action<ISna
     private bool _isHeaderWritten;
     private bool _areKeysWritten;
 
+    public bool AllowsReferences => view.Level >= FeatureLevel.ValueFiles && view.Index.Sizes.DiskBytes > 0;
+
     private bool HasLeaseTimes => view.Level >= FeatureLevel.LeaseTimes;
 
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
@@ -132,8 +134,8 @@ internal sealed class KeyValueCapture(KeyValueView view, IEnumerable<Action<ISna
         sink.WriteNumber(version.CreateRevision);
         sink.WriteNumber(version.Version);
         sink.WriteId(version.Lease);
-        sink.WriteNumber(version.Value.Length);
-        sink.Write(version.Value.Span);
+        sink.WriteNumber(version.ValueLength);
+        sink.WriteValue(version);
 
         // Stop after the first version at or below the compacted revision, because no read can see older versions.
         _next = version.ModRevision <= view.Compacted || version.Older is not { } older || !IsReadable(older) ? null : older;

@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine.Writes;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>Restores a store from a snapshot that <see cref="KeyValueCapture"/> wrote, and checks that the data is consistent.</summary>
-internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
+internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) : IStateRestore
 {
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
     public const byte NewestFormat = KeyValueCapture.FormatWithBcrypt;
@@ -58,7 +58,7 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         var head = ReadHead(source, store.Commands.SupportedLevel);
         (_level, _revision, _compacted, _hasLeases) = (head.Level, head.Revision, head.Compacted, head.Format >= FormatWithLeases);
         var gaps = head.Format >= KeyValueCapture.FormatWithGaps ? RevisionGaps.ReadFrom(source, _revision, _compacted) : RevisionGaps.None;
-        var builder = new KeyIndexBuilder();
+        var builder = new KeyIndexBuilder(values.MinDiskBytes);
         byte[]? previous = null;
         while (source.ReadNumber() is > 0 and var lengthPlusOne)
         {
@@ -68,7 +68,8 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
                 throw source.Damaged("its keys are not in ascending order");
             }
 
-            var newest = ReadVersions(source, key);
+            var known = values.FindCurrent(key);
+            var newest = ReadVersions(source, key = known?.Key ?? key, known);
             builder.Add(previous = key, newest);
             if (newest.Lease == 0) continue;
             if (!_keysByLease.TryGetValue(newest.Lease, out var keys)) _keysByLease[newest.Lease] = keys = [];
@@ -93,7 +94,11 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         if (hasWrites) _writes = PastWrites.ReadFrom(source);
         var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted) { Gaps = gaps };
         _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
+        values.Complete();
+        _index.Unwritten.AddRange(values.Unwritten);
     }
+
+    public void Release() => values.Release();
 
     public void Install() => store.ReplaceState(
         _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
@@ -119,10 +124,10 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
         return _keysByLease.Count == 0 ? LeaseTable.Restored(leases) : throw source.Damaged("a key has a lease that does not exist");
     }
 
-    private KeyVersion ReadVersions(ISnapshotSource source, byte[] key)
+    private KeyVersion ReadVersions(ISnapshotSource source, byte[] key, KeyVersion? known)
     {
         KeyVersion? newest = null, newer = null;
-        while (source.ReadNumber() is > 0 and var revision)
+        for (long revision = source.ReadNumber(), next; revision > 0; revision = next)
         {
             var version = ReadVersion(source, key, revision);
             if (revision > (newer?.ModRevision ?? _revision))
@@ -130,6 +135,9 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
                 throw source.Damaged($"a version of revision {revision} is stored after revision {newer?.ModRevision ?? _revision}");
             }
 
+            next = source.ReadNumber();
+            if (newer is null && next == 0 && known is not null && ValueImport.CanShare(known, version)) version = known;
+            else values.Add(version);
             newer?.LinkOlder(version);
 
             // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
@@ -149,22 +157,34 @@ internal sealed class KeyValueRestore(KeyValueStore store) : IStateRestore
     private KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
     {
         var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), _hasLeases ? source.ReadId() : 0);
-        var value = source.ReadBytes(source.ReadNumber(), "a value");
+        var length = source.ReadNumber();
+        var restored = source.ReadReference(length) is { } reference
+            ? KeyVersion.Restored(key, revision, createRevision, version, reference, lease)
+            : KeyVersion.Restored(key, revision, createRevision, version, source.ReadBytes(length, "a value"), lease);
         var isTombstone = version == 0;
-        if (isTombstone ? createRevision != 0 || lease != 0 || value.Length > 0 : createRevision == 0 || createRevision > revision)
+        if (isTombstone ? createRevision != 0 || lease != 0 || length > 0 : createRevision == 0 || createRevision > revision)
         {
             throw source.Damaged(
-                $"a version of revision {revision} has create revision {createRevision}, version {version} and {value.Length} bytes");
+                $"a version of revision {revision} has create revision {createRevision}, version {version} and {length} bytes");
         }
 
-        return KeyVersion.Restored(key, revision, createRevision, version, value, lease);
+        return restored;
     }
 
-    private KeyVersion[] SortVersionsByRevision()
+    /// <summary>The versions were read in key order, so sorting their positions within each revision keeps that order.</summary>
+    private IEnumerable<KeyVersion> SortVersionsByRevision()
     {
-        var versions = _versions.ToArray();
+        var (revisions, positions) = (new long[_versions.Count], new int[_versions.Count]);
+        for (var i = 0; i < positions.Length; i++) (revisions[i], positions[i]) = (_versions[i].ModRevision, i);
+        Array.Sort(revisions, positions);
+        for (int first = 0, end; first < positions.Length; first = end)
+        {
+            for (end = first + 1; end < positions.Length && revisions[end] == revisions[first];) end++;
+            Array.Sort(positions, first, end - first);
+        }
+
+        foreach (var position in positions) yield return _versions[position];
         _versions.Clear();
-        Array.Sort(Array.ConvertAll(versions, version => version.ModRevision), versions);
-        return versions;
+        _versions.TrimExcess();
     }
 }

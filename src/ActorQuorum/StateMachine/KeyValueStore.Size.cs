@@ -1,34 +1,55 @@
+using ActorQuorum.StateMachine.Index;
+
 namespace ActorQuorum.StateMachine;
 
 /// <content>
-/// Memory accounting. The leader enforces the quota before it appends a command. The store itself never refuses a command because of
+/// Accounting of space. The leader enforces a quota before it appends a command. The store itself never refuses a command because of
 /// the quota, so all nodes apply the same commands and a node can always reload its own state.
 /// </content>
 internal sealed partial class KeyValueStore
 {
     public const int LeaseBytes = 250;
 
-    /// <summary>A compaction must be able to free at least 1/32 of the quota, so that compactions stay infrequent.</summary>
-    private const int MinGainDivisor = 32;
+    private const long MinDiskGainBytes = 16 << 20;
 
-    /// <summary>The size limit of the state. Once the state exceeds 75% of the limit, old versions are compacted to make room.</summary>
+    /// <summary>The memory limit of the state. Once the state exceeds 75% of a limit, old versions are compacted to make room.</summary>
     public long QuotaBytes { get; init; } = long.MaxValue;
 
-    public long SizeBytes =>
-        _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
+    /// <summary>The limit for the state together with its values on the disk.</summary>
+    public long DiskQuotaBytes { get; init; } = long.MaxValue;
 
-    private long HighWaterBytes => QuotaBytes - (QuotaBytes / 4);
+    /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>
+    public long? DiskRoomBytes { get; set; }
 
-    private bool IsNearQuota => SizeBytes > HighWaterBytes;
+    /// <summary>The memory that the state takes.</summary>
+    public long SizeBytes => _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
+
+    private Quota MemoryQuota => new(QuotaBytes, SizeBytes, _index.Sizes.TotalBytes, _index.Sizes.LatestBytes);
+
+    /// <summary>A disk that fills up acts like a quota, unless a compaction could free very little of it.</summary>
+    private Quota DiskQuota
+    {
+        get
+        {
+            var (sizes, sizeBytes) = (_index.Sizes, SizeBytes + _index.Sizes.DiskBytes);
+            var room = sizes.DiskBytes - sizes.LatestDiskBytes >= MinDiskGainBytes ? DiskRoomBytes : null;
+            var limit = room < DiskQuotaBytes - sizeBytes ? sizeBytes + room.Value : DiskQuotaBytes;
+            return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
+        }
+    }
+
+    private bool IsNearQuota => MemoryQuota.IsNear || DiskQuota.IsNear;
 
     public long FindQuotaCompaction()
     {
         // Do not start another compaction while the previous one is still freeing memory.
-        if (!IsNearQuota || _hasVersionsToDrop || _index.Sizes.TotalBytes - _index.Sizes.LatestBytes < QuotaBytes / MinGainDivisor)
-            return 0;
+        if (_hasVersionsToDrop) return 0;
 
-        // Puts are refused once the quota is reached, so in that case keep no history at all.
-        var keptBytes = SizeBytes >= QuotaBytes ? 0 : Math.Max(0, HighWaterBytes - _index.Sizes.LatestBytes) / 2;
+        // The history's sizes include the values on the disk, so scale what the memory quota allows by their share of the old versions.
+        var sizes = _index.Sizes;
+        var scale = 1 + ((double)(sizes.DiskBytes - sizes.LatestDiskBytes) / Math.Max(1, sizes.TotalBytes - sizes.LatestBytes));
+        var (forMemory, forDisk) = ((long?)(MemoryQuota.FindHistoryToKeep() * scale), DiskQuota.FindHistoryToKeep());
+        if ((forDisk < forMemory ? forDisk : forMemory ?? forDisk) is not { } keptBytes) return 0;
         var revision = _index.History.FindOldestWithin(keptBytes);
         return revision > _compacted.Value ? revision : 0;
     }

@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Requests;
-using ActorQuorum.StateMachine.Transactions;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.StateMachine.Writes;
 
@@ -56,10 +56,17 @@ internal sealed partial class KeyValueStore
         long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
     {
         (_answerLimitBytes, _processors, _memory) = (answerLimitBytes, processors ?? ProcessorSet.None, memory ?? MemoryBudget.Unlimited);
-        Watches = new(_index.History, _compacted);
+        Watches = new(_index.History, _compacted) { MaxLoadedBytes = _memory.LimitBytes };
     }
 
     public WatchHub Watches { get; }
+
+    /// <summary>Where large values are written. Null keeps them in memory. Set it while the store is empty.</summary>
+    public ValueStore? Values
+    {
+        get;
+        set => (field, _view, _index.Sizes) = (value, null, new() { MinDiskBytes = value?.Options.InlineBytes + 1 ?? 0 });
+    }
 
     public CommandSet Commands { get; init; } = CommandSet.Current;
 
@@ -82,10 +89,10 @@ internal sealed partial class KeyValueStore
     };
 
     /// <summary>Whether a command is partly applied. Readers keep seeing the previous view until it is complete.</summary>
-    private bool IsUnfinished => _longWrite is not null || _forked is not null;
+    private bool IsUnfinished => _longWrite is not null || _forked is not null || BlockingValue is not null;
 
     public PublishedState Publish(long appliedIndex, long appliedTerm) =>
-        new(appliedIndex, appliedTerm, View, SizeBytes, QuotaBytes, FindQuotaCompaction(), IsFreeing);
+        new(appliedIndex, appliedTerm, View, SizeBytes, QuotaBytes, FindQuotaCompaction(), IsFreeing) { DiskQuotaBytes = DiskQuotaBytes };
 
     /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
     public IStateCapture Capture()
@@ -95,7 +102,11 @@ internal sealed partial class KeyValueStore
     }
 
     /// <summary>Starts restoring a snapshot. The current state remains in use until the restored state is installed.</summary>
-    public IStateRestore BeginRestore() => new KeyValueRestore(this);
+    /// <param name="current">The current state, if there is one. The restored state shares its unchanged keys and values.</param>
+    public IStateRestore BeginRestore(KeyValueView? current) => new KeyValueRestore(this, new(Values, current?.Index));
+
+    /// <inheritdoc cref="BeginRestore(KeyValueView)"/>
+    public IStateRestore BeginRestore() => BeginRestore(null);
 
     /// <summary>
     /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
@@ -110,11 +121,20 @@ internal sealed partial class KeyValueStore
         _hasVersionsToDrop = true;
         _areLeasesReplaced = true;
         _view = null;
-        (_longWrite, _forked) = (null, null);
+        (_longWrite, _forked, BlockingValue) = (null, null, null);
         Watches.ReplaceSource(index.History, _compacted);
     }
 
-    public void Announce() => Watches.Announce();
+    /// <summary>Call this method once the state is published. It wakes watches, and hands the new values over for writing.</summary>
+    public void Announce()
+    {
+        Watches.Announce();
+
+        // Space is reclaimed by what the published state reaches, so a value must not be in a file before it is in that state.
+        if (_index.Unwritten.Count == 0 || IsUnfinished) return;
+        Values!.New.Add(_index.Unwritten);
+        _index.Unwritten.Clear();
+    }
 
     /// <summary>The current index, including versions that will be dropped. It changes with the next command.</summary>
     internal KeyIndexRoot CurrentIndex => _index.Current;
@@ -122,9 +142,8 @@ internal sealed partial class KeyValueStore
     public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
     {
         var result = Begin(index, command);
-        BackgroundWork?.Invoke();
-        while (result is null) result = Continue();
-        return result;
+        for (; result is null && BlockingValue is null; result = Continue()) BackgroundWork?.Invoke();
+        return result ?? RefuseBlocked();
     }
 
     /// <summary>
@@ -188,11 +207,8 @@ internal sealed partial class KeyValueStore
         var written = _index.VersionsWritten;
         var result = kind switch
         {
-            CommandKind.Put => Put(request),
-            CommandKind.DeleteRange => DeleteRange(request),
-            CommandKind.Txn => Txn(request),
+            CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process => Write(index, kind, request),
             CommandKind.Compact => Compact(request),
-            CommandKind.Process => Process(index, request),
             CommandKind.LeaseGrant => Grant(request),
             CommandKind.LeaseRevoke => Revoke(request),
             CommandKind.LeasesExpired => Expire(request),
@@ -211,7 +227,7 @@ internal sealed partial class KeyValueStore
     /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
     public CommandResult? Continue()
     {
-        var result = _forked is { } forked ? Adopt(forked) : WriteStep();
+        var result = _forked is { } forked ? Adopt(forked) : BlockingValue is null ? WriteStep() : Unblock();
         if (result is not null) Drop(DropsPerBatch);
         return Remember(result);
     }
@@ -234,46 +250,6 @@ internal sealed partial class KeyValueStore
         : throw new ReleaseTooOldException(
             index, command is [var format, var kind, ..] ? $"is an unknown command (format {format}, kind {kind})" : "is not a command",
             Commands.SupportedLevel);
-
-    private CommandResult Put(ReadOnlyMemory<byte> request)
-    {
-        if (PutFields.Read(request, out var fields) is { } refusal)
-        {
-            return refusal.At(_revision);
-        }
-
-        if (fields.Lease != 0 && _index.Leases.Find(fields.Lease) is null)
-        {
-            return Refusal.NoSuchLease.At(_revision);
-        }
-
-        if (KeyValueEdits.Put(_index, fields, _revision + 1, _answerMemory) is not { } answer)
-        {
-            return Refusal.NoSuchKey.At(_revision);
-        }
-
-        AdvanceRevision();
-        return ToResult(answer);
-    }
-
-    private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
-    {
-        if (DeleteRangeFields.Read(request, out var fields) is { } refusal)
-        {
-            return refusal.At(_revision);
-        }
-
-        // The response needs only the number of deleted keys, so the keys themselves can be enumerated lazily.
-        if (!fields.Interval.IsSingle && !fields.WantsPrevious && _index.Current.Count(fields.Interval) is > DeletesPerStep and var count)
-        {
-            var keys = FindKeys(_index.Freeze(), fields.Interval);
-            return Delete(keys, count, KeyValueAnswer.DeleteRange(count, default, 0, _answerMemory), _index.Leases);
-        }
-
-        return KeyValueEdits.FindKeysToDelete(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
-            ? Delete(deleted.Select(slot => slot.Key), deleted.Count, answer, _index.Leases)
-            : Refusal.AnswerTooLarge.At(_revision);
-    }
 
     private CommandResult Compact(ReadOnlyMemory<byte> request)
     {
@@ -314,13 +290,14 @@ internal sealed partial class KeyValueStore
             return;
         }
 
-        // Watches often lag by a few revisions. Keep the versions that they still need, unless memory is low.
-        var oldest = IsNearQuota ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision));
+        // Watches often lag by a few revisions. Keep the versions that they still need, unless space is short.
+        var hasFiles = _index.Sizes.DiskBytes > 0;
+        var oldest = IsNearQuota ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision, isExact: hasFiles));
         var dropped = _index.Drop(oldest, limit);
 
-        // Near the quota, also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise,
-        // compacting right after a large delete would free no memory, and puts could be refused until the next compaction.
-        if (dropped < limit && IsNearQuota) dropped += _index.DropBeforeOldest(limit - dropped);
+        // Also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise, compacting right after a
+        // large delete would free no space, and puts could be refused until the next compaction.
+        if (dropped < limit && (hasFiles || IsNearQuota)) dropped += _index.DropBeforeOldest(limit - dropped);
         _hasVersionsToDrop = dropped == limit || oldest < _compacted.Value;
 
         // Discard the cached view, so that the removed versions can be garbage-collected.

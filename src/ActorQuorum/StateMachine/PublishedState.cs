@@ -9,4 +9,11 @@ namespace ActorQuorum.StateMachine;
 /// <param name="SurplusRevision">The revision to compact in order to stay within the quota. Zero if that is not needed or useless.</param>
 /// <param name="IsFreeing">Whether compacted versions are still in memory.</param>
 internal sealed record PublishedState(
-    long AppliedIndex, long AppliedTerm, KeyValueView View, long SizeBytes, long QuotaBytes, long SurplusRevision, bool IsFreeing);
+    long AppliedIndex, long AppliedTerm, KeyValueView View, long SizeBytes, long QuotaBytes, long SurplusRevision, bool IsFreeing)
+{
+    /// <summary>The <see cref="StoreBytes"/> at which the leader starts to refuse commands that need space.</summary>
+    public long DiskQuotaBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The size of the whole store: its memory and its values on the disk, including old versions.</summary>
+    public long StoreBytes => SizeBytes + View.Index.Sizes.DiskBytes;
+}

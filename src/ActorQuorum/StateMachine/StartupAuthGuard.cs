@@ -15,12 +15,12 @@ internal sealed class StartupAuthGuard
     private readonly (long Index, long Term) _switchedAt;
     private readonly (long Index, long Term) _changedAt;
 
-    /// <param name="durable">The log after the snapshot.</param>
-    public StartupAuthGuard(DurableState durable)
+    /// <param name="entries">The log after the snapshot.</param>
+    public StartupAuthGuard(IEnumerable<Entry> entries)
     {
-        foreach (var entry in durable.Entries)
+        foreach (var entry in entries)
         {
-            if (entry.Index <= durable.Snapshot.Index || ReadChange(entry) is not { } change) continue;
+            if (ReadChange(entry) is not { } change) continue;
             _changedAt = (entry.Index, entry.Term);
             if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _switchedAt = _changedAt;
         }

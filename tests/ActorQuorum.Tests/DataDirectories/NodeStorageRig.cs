@@ -47,7 +47,7 @@ internal sealed class NodeStorageRig
         DataDirectory directory = DataDirectory.Open(Disk, Home, SnapshotRig.ClusterId, new MemberId(0xA1), "n1", () => 0xABC);
         try
         {
-            Storage = NodeStorage.Open(Disk, directory, SegmentBytes, Machine);
+            Storage = NodeStorage.Open(Disk, directory, new() { SegmentSizeBytes = SegmentBytes }, Machine);
         }
         catch
         {

@@ -113,7 +113,7 @@ public sealed class DamagedSnapshotTests
         var directory = DataDirectory.Open(disk, Home, SnapshotRig.ClusterId, new MemberId(0xA1), "n1", () => 0xABC);
         try
         {
-            return NodeStorage.Open(disk, directory, 65_536, machine);
+            return NodeStorage.Open(disk, directory, new() { SegmentSizeBytes = 65_536 }, machine);
         }
         catch
         {

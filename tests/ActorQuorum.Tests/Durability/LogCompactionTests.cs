@@ -183,11 +183,11 @@ public sealed class LogCompactionTests
     [Fact]
     public void A_segment_with_a_wrong_position_is_refused()
     {
-        var tail = new GroupReplay(isPrefixDeleted: false);
+        var tail = new GroupReplay(isPrefixDeleted: false, long.MaxValue);
         var buffer = new RecordBuffer();
         buffer.Add(1, PositionKind.SegmentBegins, new LogPosition(5, 1));
         ActorQuorum.Durability.Log.Record.TryRead(buffer.Bytes, 0, 0, out ActorQuorum.Durability.Log.Record record).ShouldBeNull();
-        tail.Apply(record).ShouldNotBeNull().ShouldContain("according to the segment, the log ended at entry 5");
+        tail.Apply(record, 1, 0).ShouldNotBeNull().ShouldContain("according to the segment, the log ended at entry 5");
     }
 
     /// <summary>The machine crashes at each step while the log is written, compacted and trimmed.</summary>

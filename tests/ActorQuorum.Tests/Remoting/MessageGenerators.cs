@@ -72,7 +72,7 @@ internal static class MessageGenerators
         from transfer in Id from offset in Number from receipt in Gen.Elements(Enum.GetValues<SnapshotReceipt>()) from detail in Text
         select (PeerMessage)new SnapshotProgress(transfer, offset, receipt, detail),
         Gen.Constant((PeerMessage)Greeting.Instance),
-        Gen.Constant((PeerMessage)SpaceShortage.Instance),
+        Gen.Constant((PeerMessage)new SpaceShortage(Shortage.DiskQuota)),
         from number in Number from index in Number from revision in Number from compacted in Number from auth in Number
         select (PeerMessage)new DigestRequest(number, index, revision, compacted - 1, auth),
         from number in Number from hash in Number from isKnown in Gen.Elements(true, false)

@@ -29,5 +29,8 @@ internal sealed record Entry(long Index, long Term, EntryKind Kind, ReadOnlyMemo
     /// <summary>The per-entry overhead that counts toward size limits, in addition to the payload.</summary>
     public const int OverheadBytes = 32;
 
-    public int SizeBytes => OverheadBytes + Payload.Length;
+    /// <summary>The size of a command that recovery has left on the disk. <see cref="Payload"/> is then empty.</summary>
+    public int UnloadedBytes { get; init; }
+
+    public int SizeBytes => OverheadBytes + Payload.Length + UnloadedBytes;
 }

@@ -4,12 +4,16 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// The core's in-memory log. It tracks which entries are durable and which have not been submitted to storage yet.
+/// The core's log. It tracks which entries are durable and which have not been submitted to storage yet. Only the newest entries are
+/// in memory. Of those before <see cref="FirstLoadedIndex"/>, it knows the term and the size.
 /// Entries up to <see cref="BaseIndex"/> are committed and have been replaced by a snapshot (Raft §7).
 /// </summary>
 internal sealed class RaftLog
 {
-    private readonly List<Entry> _entries;
+    private readonly List<Entry?> _entries;
+
+    /// <summary>The first index of each term among the entries that are not in memory.</summary>
+    private readonly List<(long Index, long Term)> _unloadedTerms = [];
 
     /// <summary>Running totals of the entry sizes, including compacted entries, so the size of any range is one subtraction.</summary>
     private readonly List<long> _sizes = [];
@@ -26,6 +30,8 @@ internal sealed class RaftLog
         foreach (var entry in durable) RecordSize(entry);
         DurableIndex = LastIndex;
         _firstPendingIndex = LastIndex + 1;
+        FirstLoadedIndex = FirstIndex;
+        Unload(durable.LastOrDefault(entry => entry.UnloadedBytes > 0)?.Index ?? 0);
     }
 
     public long SizeBytes => SizeBetween(BaseIndex, LastIndex);
@@ -36,6 +42,8 @@ internal sealed class RaftLog
     public long BaseTerm { get; private set; }
 
     public long FirstIndex => BaseIndex + 1;
+
+    public long FirstLoadedIndex { get; private set; }
 
     public long LastIndex => BaseIndex + _entries.Count;
 
@@ -48,12 +56,14 @@ internal sealed class RaftLog
 
     public bool HasPendingChanges => _truncatedFrom > 0 || _firstPendingIndex <= LastIndex || _pendingBase is not null;
 
-    public Entry this[long index] => _entries[(int)(index - BaseIndex - 1)];
+    public Entry this[long index] =>
+        _entries[(int)(index - BaseIndex - 1)] ?? throw new InvariantViolationException($"entry {index} is only on the disk");
 
     /// <summary>
     /// Returns the term at <paramref name="index"/>, which must not be before the base. The term is zero before the first entry.
     /// </summary>
-    public long TermAt(long index) => index == BaseIndex ? BaseTerm : this[index].Term;
+    public long TermAt(long index) =>
+        index == BaseIndex ? BaseTerm : _entries[(int)(index - BaseIndex - 1)]?.Term ?? _unloadedTerms[FindUnloadedTerm(index)].Term;
 
     /// <summary>
     /// Whether the entry at <paramref name="index"/> has this term (the consistency check of Raft §5.3). Entries before the base are
@@ -89,6 +99,8 @@ internal sealed class RaftLog
         var keepCount = (int)(index - BaseIndex - 1);
         _entries.RemoveRange(keepCount, _entries.Count - keepCount);
         _sizes.RemoveRange(keepCount, _sizes.Count - keepCount);
+        _unloadedTerms.RemoveAll(start => start.Index >= index);
+        FirstLoadedIndex = Math.Min(FirstLoadedIndex, index);
         Generation++;
         DurableIndex = Math.Min(DurableIndex, index - 1);
         if (index < _firstPendingIndex)
@@ -108,6 +120,8 @@ internal sealed class RaftLog
         _compactedSizeBytes = SizeUpTo(index);
         _entries.RemoveRange(0, (int)(index - BaseIndex));
         _sizes.RemoveRange(0, (int)(index - BaseIndex));
+        _unloadedTerms.RemoveRange(0, Math.Max(0, FindUnloadedTerm(index)));
+        FirstLoadedIndex = Math.Max(FirstLoadedIndex, index + 1);
         (BaseIndex, BaseTerm) = (index, term);
         _pendingBase = new(index, term, _pendingBase?.IsReset ?? false);
     }
@@ -117,6 +131,8 @@ internal sealed class RaftLog
     {
         _entries.Clear();
         _sizes.Clear();
+        _unloadedTerms.Clear();
+        FirstLoadedIndex = index + 1;
         _compactedSizeBytes = 0;
         (BaseIndex, BaseTerm) = (index, term);
         Generation++;
@@ -183,10 +199,34 @@ internal sealed class RaftLog
         if (generation == Generation) DurableIndex = Math.Max(DurableIndex, lastIndex);
     }
 
+    /// <summary>Removes the oldest durable entries from memory, until the rest fits in <paramref name="sizeBytes"/>.</summary>
+    public void LimitMemory(long sizeBytes)
+    {
+        while (FirstLoadedIndex <= DurableIndex && SizeBetween(FirstLoadedIndex - 1, LastIndex) > sizeBytes) Unload(FirstLoadedIndex);
+    }
+
+    private void Unload(long lastIndex)
+    {
+        for (; FirstLoadedIndex <= lastIndex; FirstLoadedIndex++)
+        {
+            var term = this[FirstLoadedIndex].Term;
+            if (_unloadedTerms.Count == 0 || _unloadedTerms[^1].Term != term) _unloadedTerms.Add((FirstLoadedIndex, term));
+            _entries[(int)(FirstLoadedIndex - FirstIndex)] = null;
+        }
+    }
+
+    private int FindUnloadedTerm(long index)
+    {
+        var at = _unloadedTerms.Count - 1;
+        while (at >= 0 && _unloadedTerms[at].Index > index) at--;
+        return at;
+    }
+
     private void RecordSize(Entry entry) => _sizes.Add((_sizes.Count > 0 ? _sizes[^1] : _compactedSizeBytes) + entry.SizeBytes);
 
     private long SizeUpTo(long index) => index == BaseIndex ? _compactedSizeBytes : _sizes[(int)(index - BaseIndex - 1)];
 
     private bool IsCurrent(ImmutableArray<Entry> slice) =>
-        !slice.IsEmpty && slice[0].Index > BaseIndex && slice[^1].Index <= LastIndex && ReferenceEquals(this[slice[^1].Index], slice[^1]);
+        !slice.IsEmpty && slice[0].Index >= FirstLoadedIndex && slice[^1].Index <= LastIndex
+        && ReferenceEquals(this[slice[^1].Index], slice[^1]);
 }

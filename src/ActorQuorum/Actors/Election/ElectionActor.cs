@@ -19,6 +19,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
     private readonly NodeFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
+    private readonly EntryReader _reader = new(context, node);
     private readonly HashSet<MemberId> _sendingSnapshotsTo = [];
     private bool _hasSnapshotArrived;
     private long _lastSentToApply;
@@ -39,6 +40,10 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
             case Unreachable unreachable:
                 _priorities.OnConnectionLost(unreachable.Peer);
                 Step(unreachable);
+                break;
+            case EntriesRead read:
+                _reader.OnRead();
+                Step(read);
                 break;
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
@@ -63,6 +68,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
             _context.Storage.Tell(new ApplyWork(effects.Apply));
         }
 
+        foreach (var read in effects.LogReads) _reader.Add(read);
         SendToSnapshotActor(effects);
         SendToNodeActor(effects, before, status);
         foreach (var change in effects.RoleChanges)

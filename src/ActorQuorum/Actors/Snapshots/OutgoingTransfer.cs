@@ -15,7 +15,7 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     public IFile File { get; } = file;
 
-    public long SizeBytes { get; } = snapshot.SizeBytes;
+    public long SizeBytes { get; } = file.Length;
 
     public ulong Id { get; set; }
 

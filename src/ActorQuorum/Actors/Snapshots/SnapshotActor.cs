@@ -6,8 +6,8 @@ using ActorQuorum.Remoting.Messages;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Connects the five classes that take, send, receive and export snapshots, and hash the state. They work on one disk thread, at a
-/// limited speed. The core decides who needs a snapshot and whether a received one is installed.
+/// Connects the classes that take, send, receive and export snapshots, hash the state, and keep the value files. They work on one disk
+/// thread. The core decides who needs a snapshot and whether a received one is installed.
 /// </summary>
 internal sealed class SnapshotActor : TurnActor
 {
@@ -18,6 +18,7 @@ internal sealed class SnapshotActor : TurnActor
     private readonly SnapshotReceiver _receiver;
     private readonly SnapshotExporter _exporter;
     private readonly StateHasher _hasher;
+    private readonly ValueKeeper? _values;
 
     public SnapshotActor(NodeContext context, NodeSetup node)
         : base(context, node.Options.Limits.TurnMessages)
@@ -29,6 +30,7 @@ internal sealed class SnapshotActor : TurnActor
         _receiver = new(context, node, _disk);
         _exporter = new(context, node, _disk, _taker);
         _hasher = new(context, node, _disk);
+        if (node.Store.Values is { } values) _values = new(context, node, _disk, _taker, values);
         _taker.Placed += snapshot =>
         {
             _exporter.OnPlaced(snapshot);
@@ -55,6 +57,8 @@ internal sealed class SnapshotActor : TurnActor
             case FromPeer(var from, SnapshotProgress progress): _sender.OnProgress(from, progress); break;
             case FromPeer(var from, SnapshotOffer offer): _receiver.OnOffer(from, offer); break;
             case FromPeer(var from, SnapshotChunk chunk): _receiver.OnChunk(from, chunk); break;
+            case FromPeer(var from, SnapshotWanted(var index)): _sender.OnWanted(from, index); break;
+            case FromPeer { Message: ValueMessage } received: _values?.Handle(received); break;
             case SnapshotDecided(var install): _receiver.OnSnapshotDecided(install); break;
             case ExportSnapshot(var request): _exporter.OnExport(request); break;
             case CancelExport(var request): _exporter.OnExportCancelled(request); break;
@@ -69,12 +73,13 @@ internal sealed class SnapshotActor : TurnActor
 
     protected override void EndTurn()
     {
+        _values?.Continue();
         _taker.Continue();
         _sender.Continue();
         _hasher.Continue();
         _receiver.Continue();
         _exporter.Continue();
-        _context.AreSnapshotsBusy =
-            _taker.DraftIndex is not null || _sender.IsBusy || _hasher.IsBusy || _receiver.IsBusy || _exporter.IsBusy;
+        _context.AreSnapshotsBusy = _taker.DraftIndex is not null || _sender.IsBusy || _hasher.IsBusy || _receiver.IsBusy
+            || _exporter.IsBusy || _values?.IsBusy == true;
     }
 }

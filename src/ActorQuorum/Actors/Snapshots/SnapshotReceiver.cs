@@ -189,6 +189,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
     /// <summary>Runs on the disk thread. Checks all checksums and restores the state, before the core learns about the snapshot.</summary>
     private void Read(IncomingTransfer incoming)
     {
+        var restore = node.Store.BeginRestore(node.View.State.View);
         try
         {
             using var reader = new SnapshotReader(disk.Snapshots.Files.Open(incoming.Path, create: false), incoming.Path, withHash: true);
@@ -201,9 +202,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
 
             if (reader.Header.Metadata.Index != incoming.Offer.Index || reader.Header.Metadata.Term != incoming.Offer.EntryTerm)
                 throw reader.Damaged($"it ends at entry {reader.Header.Metadata.Index}, but was offered with entry {incoming.Offer.Index}");
-            var restore = node.Store.BeginRestore();
-            restore.Read(reader);
-            reader.Finish();
+            SnapshotFile.ReadState(reader, restore, values: null, []);
             (incoming.Head, incoming.Restore) = (reader.Header, restore);
         }
         catch (NewerFormatException newer)
@@ -215,6 +214,12 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         {
             incoming.Damage = damage.Message;
         }
+        catch (DiskFullException)
+        {
+            incoming.Refusal = disk.DescribeDiskFull("the values of the snapshot");
+        }
+
+        if (incoming.Restore is null) restore.Release();
     }
 
     private void OnChecked(IncomingTransfer incoming)
@@ -230,7 +235,10 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         else
         {
             Answer(incoming, SnapshotReceipt.Arrived);
-            context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Head!.Metadata));
+            context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Head!.Metadata)
+            {
+                IsNeededToApply = node.Store.Values?.Blocking is not null,
+            });
         }
     }
 
@@ -270,6 +278,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         disk.Run(
             () =>
             {
+                incoming.Restore?.Release();
                 incoming.File?.Dispose();
                 disk.Snapshots.Files.Delete(incoming.Path);
             });

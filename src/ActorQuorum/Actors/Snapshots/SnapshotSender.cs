@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Snapshots;
@@ -60,6 +59,14 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
         + "Alternatively, reduce the write load until the member has caught up.",
         node.NameOf(to), node.Name, node.SnapshotOptions.HeldEntries, node.SnapshotOptions.HeldSizeBytes);
 
+    /// <summary>Sends a snapshot to a follower that has the entries, but cannot apply one of them.</summary>
+    public void OnWanted(MemberId from, long index)
+    {
+        var core = node.View.Core;
+        if (core.Leader != node.Self || index > node.View.State.AppliedIndex) return;
+        if (!_transfers.ContainsKey(from) && !_queued.ContainsKey(from)) OnSendSnapshot(new(from, core.Term, index));
+    }
+
     /// <summary>Ends a transfer that the core no longer needs. The core is not notified.</summary>
     public void OnWithdrawn(MemberId to)
     {
@@ -104,16 +111,8 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
         _transfers[to] = transfer;
         node.StorageLogger.LogInformation(
             "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
-            node.Name, node.NameOf(to), snapshot.Header.Metadata.Index, snapshot.SizeBytes);
-        disk.Run(() => transfer.Id = ReadTransferId(transfer.File), () => transfer.IsReady = true);
-    }
-
-    /// <summary>Returns the transfer id, which is the first eight bytes of the hash at the end of the file.</summary>
-    private static ulong ReadTransferId(IFile file)
-    {
-        Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];
-        file.Read(file.Length - hash.Length, hash);
-        return BinaryPrimitives.ReadUInt64LittleEndian(hash);
+            node.Name, node.NameOf(to), snapshot.Header.Metadata.Index, transfer.SizeBytes);
+        disk.Run(() => transfer.Id = ChunkRead.ReadTransferId(transfer.File), () => transfer.IsReady = true);
     }
 
     public void Continue()
@@ -156,8 +155,9 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
             && (inFlightBytes == 0 || inFlightBytes + node.SnapshotOptions.ChunkSizeBytes <= WindowBytes);
         if (transfer.IsReading || !hasRoom || !_sendRate.HasCapacity(now)) return;
         transfer.IsReading = true;
-        var (offset, chunk) = (transfer.Next, new byte[Math.Min(node.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.Next)]);
-        disk.Run(() => transfer.File.Read(offset, chunk), () => OnRead(transfer, offset, chunk));
+        var length = (int)Math.Min(node.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.Next);
+        var read = new ChunkRead(transfer.File, transfer.Next, length);
+        disk.Run(read.Run, () => OnRead(transfer, read));
     }
 
     private void Offer(OutgoingTransfer transfer, TimeSpan now)
@@ -170,12 +170,19 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
             transfer.NextOffer = now + OfferPeriod;
     }
 
-    private void OnRead(OutgoingTransfer transfer, long offset, byte[] chunk)
+    private void OnRead(OutgoingTransfer transfer, ChunkRead read)
     {
         transfer.IsReading = false;
 
         // The transfer may have ended or restarted in the meantime.
+        var offset = read.Offset;
         if (!IsCurrent(transfer) || transfer.Next != offset) return;
+        if (read.Bytes is not { } chunk)
+        {
+            OnNothingRead(transfer, read.Damage);
+            return;
+        }
+
         if (!node.Peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
         {
             transfer.IsAnswered = false;
@@ -184,6 +191,18 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
 
         _sendRate.Spend(chunk.Length);
         transfer.Next += chunk.Length;
+    }
+
+    private void OnNothingRead(OutgoingTransfer transfer, IOException? damage)
+    {
+        if (damage is SnapshotDamagedException) DiscardSnapshot(transfer);
+        else if (damage is not null) Fail(transfer, damage.Message.TrimEnd('.'));
+        else
+        {
+            // Finding the offset in a large snapshot takes a while. Offers keep both sides from giving up.
+            transfer.LastProgress = context.Now;
+            Offer(transfer, context.Now);
+        }
     }
 
     private bool IsCurrent(OutgoingTransfer transfer) => _transfers.GetValueOrDefault(transfer.To) == transfer;

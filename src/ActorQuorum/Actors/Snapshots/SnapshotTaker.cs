@@ -2,6 +2,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using Akka.Actor;
@@ -18,7 +19,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
     /// <summary>Raised with the new snapshot.</summary>
     public event Action<SnapshotFile>? Placed;
 
-    /// <summary>Raised with the reason if the disk has no room for the snapshot.</summary>
+    /// <summary>Raised with the reason if the disk has no room for the snapshot, or if one of its values is damaged.</summary>
     public event Action<string>? Abandoned;
 
     /// <summary>The last entry of the snapshot that is being written. Null if there is none.</summary>
@@ -27,7 +28,10 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
     public void Begin(IStateCapture capture, SnapshotMetadata metadata)
     {
         Invariant.Check(_draft is null, "a second snapshot was started before the first was complete");
-        var head = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, context.Time.GetUtcNow());
+        var head = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, context.Time.GetUtcNow())
+        {
+            HasReferences = capture.AllowsReferences,
+        };
         _draft = new(capture, head, context.Now);
     }
 
@@ -43,17 +47,21 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
             () => OnPieceWritten(draft));
     }
 
-    /// <summary>Runs work on the disk thread. If the disk is full, only the snapshot fails, and the node keeps running.</summary>
-    private static void RunGuarded(SnapshotDraft draft, Action work)
+    /// <summary>Runs work on the disk thread. If the disk is full or a value is damaged, only the snapshot fails.</summary>
+    private void RunGuarded(SnapshotDraft draft, Action work)
     {
-        if (draft.IsDiskFull) return;
+        if (draft.Failure is not null) return;
         try
         {
             work();
         }
         catch (DiskFullException)
         {
-            draft.IsDiskFull = true;
+            draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Head.Index));
+        }
+        catch (ValueUnavailableException damage)
+        {
+            draft.Failure = damage.Message.TrimEnd('.');
         }
     }
 
@@ -62,17 +70,31 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
         // A snapshot may use half of the reserved disk space, because the log can be trimmed once the snapshot is written.
         if (!disk.LeavesFree(SnapshotDisk.PieceBytes, node.Options.Log.ReserveBytes / 2))
             throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index));
-        draft.Writer ??= disk.Snapshots.Begin(draft.Head);
+        if (draft.Writer is null)
+        {
+            if (draft.Head.HasReferences) node.Store.Values!.New.WriteAll();
+            draft.Writer = disk.Snapshots.Begin(draft.Head);
+            draft.References = draft.Head.HasReferences ? new(draft.Writer) : null;
+        }
+
         var before = draft.Writer.FileBytes;
-        draft.HasMore = draft.Capture.WriteNext(draft.Writer, SnapshotDisk.PieceBytes);
-        if (!draft.HasMore) draft.Writer.Complete();
+        draft.HasMore = draft.Capture.WriteNext(draft.References ?? (ISnapshotSink)draft.Writer, SnapshotDisk.PieceBytes);
+        if (!draft.HasMore)
+        {
+            draft.References?.Complete();
+            draft.Writer.Complete();
+        }
+
         draft.PieceBytes = draft.Writer.FileBytes - before;
         draft.UnflushedBytes += draft.PieceBytes;
     }
 
-    private static void FlushPiece(SnapshotDraft draft)
+    private void FlushPiece(SnapshotDraft draft)
     {
         if (draft.HasMore && draft.UnflushedBytes < SnapshotDisk.FlushBytes) return;
+
+        // The values must be durable before a snapshot that refers to them replaces the log.
+        if (!draft.HasMore && draft.Head.HasReferences) node.Store.Values!.Writer.Flush();
         draft.Writer!.Flush();
         draft.UnflushedBytes = 0;
     }
@@ -81,7 +103,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
     {
         draft.IsBusy = false;
         _writeRate.Spend(draft.PieceBytes);
-        if (draft.IsDiskFull) AbandonDraft(draft);
+        if (draft.Failure is { } why) AbandonDraft(draft, why);
     }
 
     private void Place(SnapshotDraft draft)
@@ -91,7 +113,8 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
         disk.Run(
-            () => draft.Placed = disk.Snapshots.Commit(draft.Head, disk.Snapshots.GetTempPath(draft.Head.Metadata.Index), sizeBytes),
+            () => draft.Placed = disk.Snapshots.Commit(
+                draft.Head, disk.Snapshots.GetTempPath(draft.Head.Metadata.Index), sizeBytes, draft.References?.References),
             () => OnPlaced(draft, sizeBytes));
     }
 
@@ -108,9 +131,8 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
         disk.CleanUp();
     }
 
-    private void AbandonDraft(SnapshotDraft draft)
+    private void AbandonDraft(SnapshotDraft draft, string why)
     {
-        var why = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index));
         _draft = null;
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
@@ -134,7 +156,9 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
 
         public SnapshotFile? Placed { get; set; }
 
-        public bool IsDiskFull { get; set; }
+        public ReferenceWriter? References { get; set; }
+
+        public string? Failure { get; set; }
 
         public bool IsBusy { get; set; }
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
@@ -14,7 +15,8 @@ namespace ActorQuorum.Actors.Storage;
 /// <summary>
 /// Applies committed entries in slices, because other actors share this thread, and publishes the state after each slice. A slice is
 /// limited by duration and by result size, since even a small transaction can return a large result. A command that deletes many keys
-/// spans several slices, and an expensive transaction runs on a worker thread.
+/// spans several slices, and a command that is expensive or reads the disk runs on a worker thread. Applying pauses while too many new
+/// values wait to be written, and while a command needs a damaged value.
 /// </summary>
 internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWaiters waiters, SnapshotTrigger snapshots)
 {
@@ -30,6 +32,14 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     private long _appliedIndex = node.View.State.AppliedIndex;
     private long _appliedTerm;
     private long _toldIndex = node.View.State.AppliedIndex;
+    private long _untoldBytes;
+
+    /// <summary>Ends when the value that blocks the current command is healed, or with false if no member has it.</summary>
+    private Task<bool>? _healing;
+
+    public bool IsBlocked => _healing is not null;
+
+    private bool MustWait => _healing is { IsCompleted: false } || _store.Values?.New.IsFull == true;
 
     public void Add(ImmutableArray<Entry> entries)
     {
@@ -39,15 +49,20 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
 
     public void Continue()
     {
-        if (_toApply.Count == 0 || _isWorkerBusy) return;
+        if (_toApply.Count == 0 || _isWorkerBusy || MustWait) return;
         ApplySlice();
+        if (_store.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
         // The ElectionActor reads the published index in its next turn. Wake it only if it may be waiting for room in the apply window.
-        if (2 * (_appliedIndex - _toldIndex) >= node.Options.Limits.ApplyWindow)
-            context.Election.Tell(new Applied(_toldIndex = _appliedIndex));
+        if (2 * (_appliedIndex - _toldIndex) >= node.Options.Limits.ApplyWindow || _untoldBytes >= node.LogMemoryBytes / 2)
+        {
+            (_toldIndex, _untoldBytes) = (_appliedIndex, 0);
+            context.Election.Tell(new Applied(_appliedIndex));
+        }
+
         var background = _store.BackgroundWork;
-        Report(isPaused: background is null && _toApply.Count > 0);
+        Report(isPaused: background is null && _toApply.Count > 0 && !IsBlocked);
         if (background is null) return;
         _isWorkerBusy = true;
         _worker ??= context.StartDisk("worker");
@@ -62,19 +77,28 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
         Continue();
     }
 
-    /// <summary>Replaces the state with a leader's snapshot. The entries that are waiting are dropped, because it includes them.</summary>
+    /// <summary>Replaces the state with a leader's snapshot. The waiting entries that it includes are dropped.</summary>
     public void Install(InstallState install)
     {
+        // A blocked node asks for a snapshot, and can get past it in the meantime if the value is healed after all.
         var metadata = install.Metadata;
-        Invariant.Check(metadata.Index > _appliedIndex, $"a snapshot up to {metadata.Index} was installed after entry {_appliedIndex}");
-        install.Restore.Install();
-        _toApply.Clear();
-        (_nextEntryOffset, _isCommandUnfinished) = (0, false);
-        (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
-        snapshots.Restart(metadata);
-        Publish();
+        if (metadata.Index > _appliedIndex)
+        {
+            install.Restore.Install();
+            ImmutableArray<Entry> later = [.. _toApply.SelectMany(entries => entries).Where(entry => entry.Index > metadata.Index)];
+            _toApply.Clear();
+            if (!later.IsEmpty) _toApply.Enqueue(later);
+            (_nextEntryOffset, _isCommandUnfinished) = (0, false);
+            (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
+            SetBlocking(null);
+            Publish();
+            snapshots.Restart(metadata);
+        }
+
+        if (node.View.State.View.Index.Sizes.DiskBytes > 0) snapshots.OnValuesMoved();
+        install.Restore.Release();
         context.Election.Tell(new SnapshotInstalled(metadata));
-        Report();
+        Report(isPaused: _toApply.Count > 0);
     }
 
     public void FreeMemory()
@@ -94,6 +118,30 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     {
         node.View.State = _store.Publish(_appliedIndex, _appliedTerm);
         _store.Announce();
+        if (_store.Values?.New.HasBatch != true || context.AreValuesBeingWritten) return;
+        context.AreValuesBeingWritten = true;
+        context.Snapshots.Tell(NodeTick.Instance);
+    }
+
+    private void SetBlocking(StoredValue? value)
+    {
+        _store.Values?.Blocking = value;
+        _healing = value is null ? null : _store.Values!.Damaged.Find(value) ?? Task.FromResult(true);
+    }
+
+    /// <summary>
+    /// Refuses a command whose value is lost, if no other member can ever apply it, and if this node has not answered it before a
+    /// restart. Otherwise the node keeps asking for the value.
+    /// </summary>
+    private CommandResult? ContinueCommand(Entry entry)
+    {
+        var isLost = _healing is { Result: false };
+        _healing = null;
+        if (!isLost || !snapshots.IsAlone || node.View.Members.Count > 1 || entry.Index <= node.Storage.RecoveredIndex)
+            return _store.Continue();
+        context.Election.Tell(new EntryUnusable(entry.Index));
+        snapshots.Request();
+        return _store.RefuseBlocked();
     }
 
     private void ApplySlice()
@@ -120,9 +168,12 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
         CommandResult? result = null;
         if (entry.Kind == EntryKind.Command)
         {
-            result = _isCommandUnfinished ? _store.Continue() : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
+            result = _isCommandUnfinished
+                ? ContinueCommand(entry)
+                : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
             _isCommandUnfinished = result is null;
             if (result is null) return false;
+            if (_store.Values?.Blocking is not null) SetBlocking(null);
             answerBytes += result.Payload.Length;
         }
         else if (entry.Kind == EntryKind.FeatureLevel)
@@ -132,6 +183,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
 
         waiters.EndCommands(entry, result);
         snapshots.Add(entry);
+        _untoldBytes += entry.SizeBytes;
         (_appliedIndex, _appliedTerm) = (entry.Index, entry.Term);
         return true;
     }

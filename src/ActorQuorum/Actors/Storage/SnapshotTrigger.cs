@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using Akka.Actor;
 
@@ -11,6 +12,8 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 {
     /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
     private const int PauseFactor = 9;
+
+    private const long MinGainBytes = 1 << 20;
 
     /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
     private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
@@ -24,6 +27,17 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     private bool _isCapturing;
     private bool _isRequested;
     private TimeSpan _notBefore;
+
+    /// <summary>Whether the newest snapshot has values that are now elsewhere: it contains them, or refers to their former place.</summary>
+    private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Index.Sizes.DiskBytes > 0;
+    private long _capturedBytes = node.View.State.StoreBytes;
+
+    /// <summary>Whether a snapshot would free disk space, although the log may not have grown.</summary>
+    public bool IsWanted => node.Snapshots is not null && node.View.State is var state
+        && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes);
+
+    /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
+    public bool IsAlone => _metadata.Membership.Members.Length == 1;
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
 
@@ -42,12 +56,15 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 
     public void Request() => _isRequested = true;
 
+    public void OnValuesMoved() => _haveValuesMoved = true;
+
     public void OnEnded(TimeSpan duration) => (_isCapturing, _notBefore) = (false, context.Now + (duration * PauseFactor));
 
     public void Restart(SnapshotMetadata metadata)
     {
         (_metadata, _applied) = (metadata, (metadata.Index, metadata.Term));
         (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
+        (_haveValuesMoved, _capturedBytes) = (false, node.View.State.StoreBytes);
     }
 
     public void TakeIfDue()
@@ -65,9 +82,9 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
         context.Snapshots.Tell(new TakeSnapshot(node.Store.Capture(), _metadata));
     }
 
-    /// <summary>If the log has grown by half the quota, there is no pause between snapshots, because the log also takes memory.</summary>
+    /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>
     private bool IsDue() =>
         (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
-            || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
-        && (context.Now >= _notBefore || _bytesSince >= node.Store.QuotaBytes / 2);
+            || IsWanted || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
+        && (context.Now >= _notBefore || (node.Snapshots is null && _bytesSince >= node.Store.QuotaBytes / 2));
 }

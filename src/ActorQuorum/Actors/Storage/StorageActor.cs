@@ -52,6 +52,7 @@ internal sealed class StorageActor : TurnActor
             case Inspection inspection: inspection.AddStorage(_writer.GatheringCount, _writer.WritingCount, _waiters.ReadCount); break;
             case SnapshotEnded(var duration): _snapshots.OnEnded(duration); break;
             case SnapshotRequested: _snapshots.Request(); break;
+            case ValuesMoved: _snapshots.OnValuesMoved(); break;
             case InstallState install: _applier.Install(install); break;
             case StopStorage(var stopped):
                 _isStopping = true;
@@ -65,7 +66,9 @@ internal sealed class StorageActor : TurnActor
     {
         if (_isStopping) return;
         _writer.Start();
+        _node.Disk?.SnapshotBytes = _node.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
         var (view, space) = (_node.View, _node.Disk?.Measure() ?? DiskSpace.Enough);
+        _node.Store.DiskRoomBytes = _node.Disk?.RoomBytes;
         if (space != view.DiskSpace)
         {
             view.DiskSpace = space;
@@ -73,7 +76,8 @@ internal sealed class StorageActor : TurnActor
         }
 
         _snapshots.TakeIfDue();
-        _context.IsStorageBusy = _unmarkedSince is not null || _node.Disk is { IsNearReserve: true } || view.State.IsFreeing;
+        _context.IsStorageBusy = _unmarkedSince is not null || _node.Disk is { IsNearReserve: true } || view.State.IsFreeing
+            || _snapshots.IsWanted || _applier.IsBlocked;
     }
 
     private void Persist(PersistWork work)
@@ -87,6 +91,7 @@ internal sealed class StorageActor : TurnActor
     private void OnTick()
     {
         if (_node.View.State.IsFreeing) _applier.FreeMemory();
+        if (_applier.IsBlocked) _applier.Continue();
         if (_context.Now - _unmarkedSince >= s_idleBeforeMark && _node.View.DiskSpace == DiskSpace.Enough && _writer.TryMark())
             _unmarkedSince = null;
     }

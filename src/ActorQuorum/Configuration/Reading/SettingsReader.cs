@@ -59,6 +59,9 @@ internal static class SettingsReader
             ? null
             : storage.Duration("check-interval", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
         QuotaBytes = storage.IsNull("quota") ? null : storage.Size("quota", MiB, TiB),
+        DiskQuotaBytes = storage.IsNull("disk-quota") ? null : storage.Size("disk-quota", MiB, 16 * TiB),
+        CacheSizeBytes = storage.IsNull("cache-size") ? null : storage.Size("cache-size", 0, 64 * GiB),
+        MaintenanceRateBytes = storage.Size("maintenance-rate", MiB, TiB),
     };
 
     public static ElectionOptions ReadElection(SettingsSection section)

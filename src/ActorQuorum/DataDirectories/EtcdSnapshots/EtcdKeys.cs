@@ -84,7 +84,7 @@ internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions op
             var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : Detach(stored);
             builder.Add(newest.Key, newest);
             if (newest.Lease != 0) keysByLease[newest.Lease].Add(newest.Key);
-            if (newest.IsLive) LargestBytes = Math.Max(LargestBytes, newest.Key.Length + newest.Value.Length);
+            if (newest.IsLive) LargestBytes = Math.Max(LargestBytes, newest.Key.Length + newest.ValueLength);
             for (var version = newest; version?.ModRevision >= oldest; version = version.At(version.ModRevision - 1)) history.Add(version);
         }
 

@@ -7,34 +7,41 @@ namespace ActorQuorum.Durability.Log;
 /// <param name="isPrefixDeleted">
 /// Whether earlier segments were deleted. If so, the log starts at the position recorded in the first remaining segment.
 /// </param>
-internal sealed class GroupReplay(bool isPrefixDeleted)
+/// <param name="memoryBytes">How many bytes of commands to load.</param>
+internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
 {
     private readonly List<Entry> _entries = [];
     private bool _needsStartPosition = isPrefixDeleted;
+    private long _memoryLeft = memoryBytes;
 
     /// <summary>The end of the log after the applied records.</summary>
     public GroupLogState Tail { get; } = new();
 
+    public EntryPositions Positions { get; } = new();
+
     public RecoveredGroup Result => new(Tail.State, _entries, Tail.Base);
 
     /// <summary>Applies a record whose checksum has been verified. Returns an error message, or null on success.</summary>
-    public string? Apply(Record record) => record.Kind switch
+    public string? Apply(Record record, long segment, int offset) => record.Kind switch
     {
         RecordKind.State => RecordPayload.TryReadState(record.Payload) is { } state ? Tail.Apply(state) : "a state record is malformed",
-        RecordKind.Entry or RecordKind.LevelEntry =>
-            RecordPayload.TryReadEntry(record.Payload) is { } entry ? Apply(entry) : "an entry record is malformed",
+        RecordKind.Entry or RecordKind.LevelEntry => Apply(record.Payload, segment, offset),
         RecordKind.Snapshot => RecordPayload.TryReadPosition(record.Payload) is var (kind, position)
             ? Apply(kind, position)
             : "a snapshot record is malformed",
         _ => RecordPayload.TryReadTruncation(record.Payload) is { } from ? Truncate(from) : "a truncation record is malformed",
     };
 
-    private string? Apply(Entry entry)
+    private string? Apply(ReadOnlySpan<byte> payload, long segment, int offset)
     {
+        _memoryLeft -= payload.Length;
+        if ((_memoryLeft >= 0 ? RecordPayload.TryReadEntry(payload) : RecordPayload.TryReadUnloaded(payload)) is not { } entry)
+            return "an entry record is malformed";
         _needsStartPosition = false;
         if (Tail.Apply(entry) is { } error)
             return error;
         _entries.Add(entry);
+        Positions.Add(entry.Index, segment, offset);
         return null;
     }
 
@@ -80,6 +87,7 @@ internal sealed class GroupReplay(bool isPrefixDeleted)
         if (Tail.Compact(position) is { } error)
             return error;
         _entries.RemoveRange(0, removedCount);
+        Positions.RemoveUpTo(position.Index);
         return null;
     }
 }

@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
 
 namespace ActorQuorum.Durability.Log;
 
@@ -12,6 +14,13 @@ internal interface ILogStore : IDisposable
 
     /// <summary>Writes a batch in order. It is durable after the next <see cref="Flush"/>.</summary>
     void Write(IReadOnlyList<PersistRequest> batch);
+
+    /// <summary>
+    /// Reads written entries: at least one, and about <paramref name="sizeBytes"/>. Returns none if the first one is no longer in the
+    /// log. Any thread can call this.
+    /// </summary>
+    /// <exception cref="IOException">The first entry is damaged or cannot be read.</exception>
+    ImmutableArray<Entry> Read(int group, long from, long last, int sizeBytes);
 
     /// <summary>Makes everything written so far durable.</summary>
     void Flush();

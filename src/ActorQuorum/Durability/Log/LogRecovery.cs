@@ -26,6 +26,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     public Dictionary<int, GroupLogState> Tails => _groups.ToDictionary(group => group.Key, group => group.Value.Tail);
 
+    public Dictionary<int, EntryPositions> Positions => _groups.ToDictionary(group => group.Key, group => group.Value.Positions);
+
     public RecoveredLog Result =>
         new(new SortedDictionary<int, RecoveredGroup>(_groups.ToDictionary(group => group.Key, group => group.Value.Result)), _notes);
 
@@ -175,8 +177,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
                 break;
             case RecordKind.Entry or RecordKind.LevelEntry or RecordKind.State or RecordKind.Truncation or RecordKind.Snapshot:
                 if (!_groups.TryGetValue(record.Group, out GroupReplay? group))
-                    _groups.Add(record.Group, group = new GroupReplay(isPrefixDeleted: Segment == _firstSegment && _firstSegment > 1));
-                error = group.Apply(record);
+                    _groups.Add(record.Group, group = new(isPrefixDeleted: Segment == _firstSegment && Segment > 1, options.MemoryBytes));
+                error = group.Apply(record, Segment, offset);
                 if (RecordPayload.IsStartPosition(record))
                     Segments.MarkLogStart();
                 break;

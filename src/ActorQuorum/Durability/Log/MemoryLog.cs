@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
@@ -29,6 +30,9 @@ internal sealed class MemoryLog : ILogStore
             }
         }
     }
+
+    public ImmutableArray<Entry> Read(int group, long from, long last, int sizeBytes) =>
+        throw new InvalidOperationException("A node without a disk keeps all its entries in the core.");
 
     public void Flush() => ObjectDisposedException.ThrowIf(_closed, this);
 

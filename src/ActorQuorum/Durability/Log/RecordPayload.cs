@@ -30,6 +30,14 @@ internal static class RecordPayload
             (EntryKind)payload[16],
             payload[EntryHeaderBytes..].ToArray());
 
+    /// <summary>Like <see cref="TryReadEntry"/>, but keeps only the size of a command.</summary>
+    public static Entry? TryReadUnloaded(ReadOnlySpan<byte> payload) =>
+        payload.Length <= EntryHeaderBytes || (EntryKind)payload[16] != EntryKind.Command
+            ? TryReadEntry(payload)
+            : new Entry(
+                BinaryPrimitives.ReadInt64LittleEndian(payload), BinaryPrimitives.ReadInt64LittleEndian(payload[8..]), EntryKind.Command,
+                default) { UnloadedBytes = payload.Length - EntryHeaderBytes };
+
     public static HardState? TryReadState(ReadOnlySpan<byte> payload)
     {
         if (payload.Length < StateHeaderBytes || payload[16] > 1)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform.Files;
@@ -14,6 +15,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private readonly WriteAheadLogOptions _options;
     private readonly RecordBuffer _buffer = new();
     private readonly LogSegments _segments;
+    private readonly LogReader _reader;
 
     /// <summary>The end of each group's log, including the batch that is being validated.</summary>
     private readonly Dictionary<int, GroupLogState> _validatedTails;
@@ -42,6 +44,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         _syncedBytes = recovery.SyncedBytes;
         _endsClean = _isMarked = recovery.HasCleanEnd;
         _segments = recovery.Segments;
+        _reader = new(files, directory, recovery.Positions);
         _validatedTails = recovery.Tails;
         _encodedTails = _validatedTails.ToDictionary(tail => tail.Key, tail => tail.Value.Clone());
         _buffer.HeaderCrc = recovery.HeaderCrc;
@@ -72,6 +75,7 @@ internal sealed partial class WriteAheadLog : ILogStore
                 isEmpty &= Check(persist);
             if (isEmpty)
                 return;
+            using var writing = _reader.Gate.EnterScope();
             BeginBatch();
             foreach (PersistRequest persist in batch)
                 Encode(persist);
@@ -83,6 +87,8 @@ internal sealed partial class WriteAheadLog : ILogStore
             throw;
         }
     }
+
+    public ImmutableArray<Entry> Read(int group, long from, long last, int sizeBytes) => _reader.Read(group, from, last, sizeBytes);
 
     public void Flush()
     {
@@ -206,6 +212,7 @@ internal sealed partial class WriteAheadLog : ILogStore
             PositionKind kind = logBase.IsReset ? PositionKind.Reset : PositionKind.Compacted;
             _buffer.Add(persist.Group, kind, new LogPosition(logBase.Index, logBase.Term));
             Rebase(tail, logBase);
+            _reader.GetPositions(persist.Group).RemoveUpTo(logBase.Index);
             _wasReset |= logBase.IsReset;
         }
 
@@ -219,6 +226,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         foreach (Entry entry in persist.Entries)
         {
             MakeRoom();
+            _reader.GetPositions(persist.Group).Add(entry.Index, _segment, _file.Length + _buffer.Count);
             _buffer.Add(persist.Group, entry);
             tail.Apply(entry);
         }

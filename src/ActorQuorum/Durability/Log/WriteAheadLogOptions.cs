@@ -24,6 +24,9 @@ internal sealed record WriteAheadLogOptions
     /// <summary>The maximum record size. An entry and its command must fit into a single record.</summary>
     public int MaxRecordBytes { get; init; } = 64 << 20;
 
+    /// <summary>How many bytes of commands recovery loads. It leaves the others on the disk.</summary>
+    public long MemoryBytes { get; init; } = long.MaxValue;
+
     public void Validate()
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(SegmentSizeBytes, MinSegmentBytes);

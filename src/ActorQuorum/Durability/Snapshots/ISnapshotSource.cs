@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
@@ -11,6 +12,17 @@ internal interface ISnapshotSource
     /// <summary>Fills <paramref name="into"/> with the next bytes.</summary>
     /// <exception cref="SnapshotDamagedException">The snapshot is truncated or damaged.</exception>
     void Read(Span<byte> into);
+
+    /// <inheritdoc cref="Read"/>
+    byte ReadByte()
+    {
+        byte next = 0;
+        Read(new(ref next));
+        return next;
+    }
+
+    /// <summary>Skips the next value if it can be read from the disk later. Returns null if its bytes must be read now.</summary>
+    ValueReference? ReadReference(long length) => null;
 
     /// <summary>Creates an exception for data that has a valid checksum but invalid content.</summary>
     SnapshotDamagedException Damaged(string problem);

@@ -6,6 +6,9 @@ namespace ActorQuorum.Durability.Snapshots;
 /// </summary>
 internal interface IStateCapture : IDisposable
 {
+    /// <summary>Whether the state has values on the disk, and its feature level allows a snapshot to refer to them.</summary>
+    bool AllowsReferences { get; }
+
     /// <summary>Writes the next part of the state, which can slightly exceed <paramref name="budgetBytes"/>.</summary>
     /// <returns>Whether there is more to write.</returns>
     bool WriteNext(ISnapshotSink sink, long budgetBytes);

@@ -10,4 +10,11 @@ internal interface IStateRestore
 
     /// <summary>Replaces the current state with the restored state. Call this method only between commands.</summary>
     void Install();
+
+    /// <summary>
+    /// Lets the value files of the restored state be reclaimed. Call this method once that state is published, or will not be installed.
+    /// </summary>
+    void Release()
+    {
+    }
 }

@@ -1,16 +1,15 @@
 using System.Globalization;
 using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
-
-internal sealed record SnapshotFile(string Path, SnapshotHeader Header, long SizeBytes);
 
 /// <summary>
 /// Manages the snapshots in a data directory (docs/storage.md, "A snapshot"). A file gets its final name only when it is complete and
 /// durable. Only the newest snapshot is used, and older snapshots are deleted once they have no readers.
 /// </summary>
-internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong clusterId)
+internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong clusterId, ValueStore? values = null)
 {
     public const string PartSuffix = ".part";
 
@@ -18,6 +17,9 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     private const int Digits = 16;
     private readonly Lock _gate = new();
     private readonly Dictionary<string, int> _readers = [];
+
+    /// <summary>The snapshots that this process has read or written, and not deleted yet.</summary>
+    private readonly Dictionary<string, SnapshotFile> _known = [];
     private volatile SnapshotFile? _newest;
 
     public SnapshotFile? Newest => _newest;
@@ -49,7 +51,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         {
             try
             {
-                _newest = Read(path, beginRestore);
+                _known[path] = _newest = Read(path, beginRestore, notes);
                 break;
             }
             catch (SnapshotDamagedException damage)
@@ -78,6 +80,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             if (_newest is null || _readers.ContainsKey(_newest.Path))
                 return;
             Files.Delete(_newest.Path);
+            _known.Remove(_newest.Path);
             _newest = null;
         }
     }
@@ -97,20 +100,31 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     /// <summary>
     /// Durably renames a complete, flushed snapshot to its final name. If a snapshot with the same or a higher index already exists,
-    /// deletes the temporary file instead. Returns the newest snapshot.
+    /// deletes the temporary file instead. One with the same index is replaced if nobody reads it and values may have moved.
+    /// Returns the newest snapshot.
     /// </summary>
-    public SnapshotFile Commit(SnapshotHeader header, string tempPath, long sizeBytes)
+    public SnapshotFile Commit(SnapshotHeader header, string tempPath, long sizeBytes, SnapshotReferences? references = null)
     {
-        if (_newest is { } newest && newest.Header.Metadata.Index >= header.Metadata.Index)
+        var snapshot = new SnapshotFile(GetPath(header.Index), header, sizeBytes) { References = references };
+        if (RenameUnlessObsolete(snapshot, tempPath) is { } newest)
         {
             Files.Delete(tempPath);
             return newest;
         }
 
-        string path = GetPath(header.Metadata.Index);
-        Files.Rename(tempPath, path);
         Files.FlushDirectory(Directory);
-        return _newest = new SnapshotFile(path, header, sizeBytes);
+        return _newest = snapshot;
+    }
+
+    /// <summary>Whether a snapshot on the disk refers to a value file.</summary>
+    public bool RefersTo(int valueFile)
+    {
+        lock (_gate) return _known.Values.Any(snapshot => snapshot.References?.Files.Contains(valueFile) == true);
+    }
+
+    public bool IsBeingRead(SnapshotFile snapshot)
+    {
+        lock (_gate) return _readers.ContainsKey(snapshot.Path);
     }
 
     /// <summary>Whether a commit would replace a discarded file that is still being read, which Windows does not allow.</summary>
@@ -137,6 +151,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
                 if (ParseIndex(name) is null || path == _newest!.Path || _readers.ContainsKey(path))
                     continue;
                 Files.Delete(path);
+                _known.Remove(path);
                 isChanged = true;
             }
         }
@@ -146,7 +161,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Opens a snapshot for reading, and protects it from deletion until the matching call to <see cref="Release"/>.
+    /// Opens a snapshot for reading in format 1, and protects it from deletion until the matching call to <see cref="Release"/>.
     /// </summary>
     public IFile Open(SnapshotFile snapshot)
     {
@@ -154,7 +169,11 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         {
             IFile file = Files.OpenRead(snapshot.Path);
             _readers[snapshot.Path] = _readers.GetValueOrDefault(snapshot.Path) + 1;
-            return file;
+
+            // Another snapshot with the same index may have replaced the file since the caller chose it.
+            return _known.GetValueOrDefault(snapshot.Path) is { References: not null } current
+                ? new ExpandedSnapshot(file, current, values!)
+                : file;
         }
     }
 
@@ -177,6 +196,20 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             ? index
             : null;
 
+    /// <summary>Returns the snapshot that makes this one obsolete, or null if it was renamed.</summary>
+    private SnapshotFile? RenameUnlessObsolete(SnapshotFile snapshot, string tempPath)
+    {
+        lock (_gate)
+        {
+            if (_newest is { } newest && newest.Header.Index >= snapshot.Header.Index
+                && (newest.Path != snapshot.Path || (snapshot.References ?? newest.References) is null || IsBeingRead(newest)))
+                return newest;
+            Files.Rename(tempPath, snapshot.Path);
+            _known[snapshot.Path] = snapshot;
+            return null;
+        }
+    }
+
     private List<string> ListNewestFirst(ICollection<string> notes)
     {
         var found = new List<string>();
@@ -198,7 +231,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         return found;
     }
 
-    private SnapshotFile Read(string path, Func<IStateRestore> beginRestore)
+    private SnapshotFile Read(string path, Func<IStateRestore> beginRestore, ICollection<string> notes)
     {
         // Verify only the block checksums. The SHA-256 hash is needed only for files that were copied from elsewhere.
         IFile file = Files.OpenRead(path);
@@ -213,10 +246,19 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
         if (GetPath(reader.Header.Metadata.Index) != path)
             throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
+
+        // Such a snapshot is copied into new value files, so first free the space of an earlier copy.
+        if (!reader.Header.HasReferences && SkippedDamage is null) values?.Files.DeleteUnopened();
         IStateRestore restore = beginRestore();
-        restore.Read(reader);
-        reader.Finish();
-        restore.Install();
-        return new SnapshotFile(path, reader.Header, sizeBytes);
+        try
+        {
+            SnapshotReferences? references = SnapshotFile.ReadState(reader, restore, values, notes);
+            restore.Install();
+            return new SnapshotFile(path, reader.Header, sizeBytes) { References = references };
+        }
+        finally
+        {
+            restore.Release();
+        }
     }
 }

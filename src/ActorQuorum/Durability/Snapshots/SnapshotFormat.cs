@@ -23,6 +23,10 @@ internal static class SnapshotFormat
     /// <summary>The size of the SHA-256 hash.</summary>
     public const int HashBytes = 32;
 
+    /// <summary>The length of a file whose blocks have the size <see cref="BlockBytes"/>.</summary>
+    public static long GetFileLength(int headerBytes, long stateBytes) =>
+        GetFileLength(headerBytes + stateBytes + ((stateBytes + BlockBytes - 1) / BlockBytes * BlockHeaderBytes));
+
     public static long GetFileLength(long blocksEnd) =>
         ((blocksEnd + TrailerBytes + Alignment - 1) / Alignment * Alignment) + HashBytes;
 }

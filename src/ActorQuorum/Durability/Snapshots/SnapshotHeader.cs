@@ -12,7 +12,11 @@ namespace ActorQuorum.Durability.Snapshots;
 /// <param name="Created">When the snapshot was started. This value is informational only. A time before 1970 is stored as 1970.</param>
 internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetadata Metadata, DateTimeOffset Created)
 {
+    /// <summary>The format of a snapshot that contains all its values. Backups and transfers always have it.</summary>
     public const uint FormatVersion = 1;
+
+    /// <summary>The format of a snapshot that refers to the value files of its data directory.</summary>
+    public const uint FormatWithReferences = 2;
 
     /// <summary>The size of the fields before the metadata.</summary>
     public const int FixedBytes = 40;
@@ -22,6 +26,8 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
 
     private const int CrcBytes = sizeof(uint);
     private const long MaxUnixMilliseconds = 253_402_300_799_999;
+
+    public bool HasReferences { get; init; }
 
     public long Index => Metadata.Index;
 
@@ -38,7 +44,7 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
             throw new InvalidOperationException($"A snapshot's header has {bytes.Length} bytes, but the limit is {MaxBytes}.");
         Span<byte> into = bytes;
         Magic.CopyTo(into);
-        BinaryPrimitives.WriteUInt32LittleEndian(into[8..], FormatVersion);
+        BinaryPrimitives.WriteUInt32LittleEndian(into[8..], HasReferences ? FormatWithReferences : FormatVersion);
         BinaryPrimitives.WriteInt32LittleEndian(into[12..], bytes.Length);
         BinaryPrimitives.WriteUInt64LittleEndian(into[16..], ClusterId);
         BinaryPrimitives.WriteInt64LittleEndian(into[24..], Math.Max(Created.ToUnixTimeMilliseconds(), 0));
@@ -78,9 +84,9 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
         // Check the version only after the checksum, so that damage is not mistaken for a newer format. Every format version must
         // therefore keep the magic number, version and length at the same offsets, and the checksum in the header's last four bytes.
         uint version = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]);
-        if (version != FormatVersion)
+        if (version is not (FormatVersion or FormatWithReferences))
             throw new NewerFormatException(
-                path, 8, $"the snapshot has format {version}, but this release only reads format {FormatVersion}");
+                path, 8, $"the snapshot has format {version}, but this release only reads formats 1 to {FormatWithReferences}");
         int membership = SnapshotMetadata.ReadMembershipVersion(header[FixedBytes..^CrcBytes]);
         if (FormatVersions.DescribeIfNewer("the membership", membership, MembershipEncoding.Version) is { } problem)
             throw new NewerFormatException(path, FixedBytes, problem);
@@ -100,6 +106,9 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
         }
 
         return new SnapshotHeader(
-            BinaryPrimitives.ReadUInt64LittleEndian(header[16..]), group, metadata, DateTimeOffset.FromUnixTimeMilliseconds(created));
+            BinaryPrimitives.ReadUInt64LittleEndian(header[16..]), group, metadata, DateTimeOffset.FromUnixTimeMilliseconds(created))
+        {
+            HasReferences = BinaryPrimitives.ReadUInt32LittleEndian(header[8..]) == FormatWithReferences,
+        };
     }
 }

@@ -22,13 +22,12 @@ internal static class SnapshotNumbers
 
     public static long ReadNumber(this ISnapshotSource source)
     {
-        Span<byte> next = stackalloc byte[1];
         var number = 0L;
         for (var i = 0; i < MaxBytes; i++)
         {
-            source.Read(next);
-            number |= (long)(next[0] & 0x7f) << (7 * i);
-            if (next[0] < 0x80)
+            var next = source.ReadByte();
+            number |= (long)(next & 0x7f) << (7 * i);
+            if (next < 0x80)
             {
                 return number;
             }
@@ -48,9 +47,8 @@ internal static class SnapshotNumbers
 
     public static long ReadId(this ISnapshotSource source)
     {
+        if (source.ReadByte() == 0) return 0;
         Span<byte> bytes = stackalloc byte[sizeof(long)];
-        source.Read(bytes[..1]);
-        if (bytes[0] == 0) return 0;
         source.Read(bytes);
         return BinaryPrimitives.ReadInt64LittleEndian(bytes);
     }

@@ -51,6 +51,8 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         }
     }
 
+    public byte ReadByte() => _consumed < _filled || NextBlock() ? _block[_consumed++] : throw Damaged("the state is incomplete");
+
     public SnapshotDamagedException Damaged(string problem) => new(_path, _offset, problem);
 
     public NewerFormatException Newer(string problem) => new(_path, _offset - _filled + _consumed, problem);

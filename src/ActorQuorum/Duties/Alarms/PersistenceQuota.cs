@@ -9,7 +9,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// <summary>Stops Akka.Persistence before the store is full, so that a growing journal leaves room for leases and locks.</summary>
 internal static class PersistenceQuota
 {
-    /// <summary>The share of <c>storage.quota</c> that live data may reach. Early compaction needs some room below its own 75 %.</summary>
+    /// <summary>The share of each quota that live data may reach. Early compaction needs some room below its own 75 %.</summary>
     public const int SharePercent = 70;
 
     /// <summary>The prefix of all keys of Akka.Persistence.</summary>
@@ -20,10 +20,13 @@ internal static class PersistenceQuota
     {
         var index = state.View.Index;
         var (liveBytes, limitBytes) = (index.Sizes.LatestBytes, state.QuotaBytes / 100 * SharePercent);
+        var setting = liveBytes < limitBytes ? "storage.disk-quota" : "storage.quota";
+        if (liveBytes < limitBytes)
+            (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestDiskBytes, state.DiskQuotaBytes / 100 * SharePercent);
         if ((liveBytes < limitBytes && !isDiskLow) || !Grows(command, index)) return null;
         var reason = isDiskLow
             ? "the leader's disk has less than twice storage.reserve free, which is kept for leases and locks"
-            : $"the store has {liveBytes} bytes of live data, and the quota above {limitBytes} is kept for leases and locks";
+            : $"the store has {liveBytes} bytes of live data, and {setting} above {limitBytes} is kept for leases and locks";
         return new(QuorumError.NoSpace, reason, CanWait: false);
     }
 
@@ -49,5 +52,5 @@ internal static class PersistenceQuota
     /// <summary>A put that shortens a value passes, because the journal deletes part of an atomic write in this way.</summary>
     private static bool PutGrows(ReadOnlyMemory<byte> request, KeyIndexRoot index) =>
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(KeyRoot)
-        && !(index.TryFind(put.Key.Span, out var found) && put.Value.Length < found.Newest.Value.Length);
+        && !(index.TryFind(put.Key.Span, out var found) && put.Value.Length < found.Newest.ValueLength);
 }

@@ -25,15 +25,19 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     private readonly NodeSetup _node = context.Node;
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
-    private readonly SortedDictionary<MemberId, TimeSpan> _shortages = [];
+    private readonly SortedDictionary<MemberId, (Shortage Kind, TimeSpan ReportedAt)> _shortages = [];
     private TimeSpan _nextReport;
     private TimeSpan _leaderSince;
-    private bool _wasMemoryLow;
+    private bool _wasQuotaReached;
 
     /// <summary>Whether this node's disk has room, and no member has reported a shortage.</summary>
     public bool HasRoom => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
 
-    private bool IsMemoryLow => context.State.SizeBytes >= context.State.QuotaBytes;
+    private bool IsQuotaReached => ReachedQuota is not null;
+
+    private Shortage? ReachedQuota => context.State is var state && state.SizeBytes >= state.QuotaBytes ? Shortage.MemoryQuota
+        : state.StoreBytes >= state.DiskQuotaBytes ? Shortage.DiskQuota
+        : null;
 
     /// <summary>Whether a compaction is freeing memory, or this node is the leader and is about to propose one.</summary>
     private bool IsFreeingMemory => context.State is var state && (state.IsFreeing || (context.IsLeading && state.SurplusRevision > 0));
@@ -43,10 +47,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (context.Now < _nextReport) return;
         _nextReport = context.Now + s_reportPeriod;
 
-        // Ignore a brief memory shortage, because a compaction may resolve it.
-        var isMemoryLow = IsMemoryLow && !IsFreeingMemory;
-        Report(isMemoryLow && _wasMemoryLow);
-        _wasMemoryLow = isMemoryLow;
+        // Ignore a brief shortage, because a compaction may resolve it.
+        var isQuotaReached = IsQuotaReached && !IsFreeingMemory;
+        Report(isQuotaReached && _wasQuotaReached);
+        _wasQuotaReached = isQuotaReached;
     }
 
     public void Handle(object message)
@@ -54,8 +58,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         switch (message)
         {
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
-            case DiskSpaceChanged: Report(lacksMemory: false); break;
-            case FromPeer(var from, SpaceShortage) when context.IsLeading: _shortages[from] = context.Now; break;
+            case DiskSpaceChanged: Report(isOverQuota: false); break;
+            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading: _shortages[from] = (kind, context.Now); break;
         }
     }
 
@@ -65,37 +69,48 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
         if (PersistenceQuota.Admit(request.Payload, state, _node.Disk is { IsNearReserve: true }) is { } hold) return hold;
-        if (HasRoom && !IsMemoryLow) return null;
+        if (HasRoom && !IsQuotaReached) return null;
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
             return null;
-        var reason = disk != DiskSpace.Enough
-            ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
-            : !IsMemoryLow ? "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys"
-            : $"the store has {state.SizeBytes} bytes, and its quota is {state.QuotaBytes}; delete keys, or raise storage.quota";
-        return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !IsMemoryLow));
+        var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
+            : ReachedQuota == Shortage.MemoryQuota
+                ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
+                    + "delete keys, or raise storage.quota"
+            : ReachedQuota == Shortage.DiskQuota
+                ? $"the store has {state.StoreBytes} bytes, and its disk quota is {state.DiskQuotaBytes}; "
+                    + "delete keys, or raise storage.disk-quota"
+            : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
+            : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys";
+        return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !IsQuotaReached));
     }
 
-    private void Report(bool lacksMemory)
+    private void Report(bool isOverQuota)
     {
-        if (!lacksMemory && _node.View.DiskSpace == DiskSpace.Enough) _shortages.Remove(_node.Self);
-        else if (context.IsLeading) _shortages[_node.Self] = context.Now;
-        else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, SpaceShortage.Instance);
+        var shortage = _node.View.DiskSpace != DiskSpace.Enough ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
+        if (shortage is not { } kind) _shortages.Remove(_node.Self);
+        else if (context.IsLeading) _shortages[_node.Self] = (kind, context.Now);
+        else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
         if (context.IsLeading) UpdateAlarms();
     }
+
+    private string Describe(MemberId member) => _shortages[member].Kind switch
+    {
+        Shortage.Disk => $"the disk of {_node.NameOf(member)} is nearly full; free space on it, or delete keys",
+        Shortage.MemoryQuota => $"the memory of the store on {_node.NameOf(member)} has reached storage.quota; delete keys, or raise it",
+        Shortage.DiskQuota => $"the store on {_node.NameOf(member)} has reached storage.disk-quota; delete keys, or raise it",
+        _ => $"the disk of {_node.NameOf(member)} is nearly full, or its store has reached storage.quota",
+    };
 
     /// <summary>Proposes the next change needed to bring the stored alarms in line with the members' reports.</summary>
     private void UpdateAlarms()
     {
-        foreach (var (member, reportedAt) in _shortages.ToList())
+        foreach (var (member, (_, reportedAt)) in _shortages.ToList())
             if (context.Now - reportedAt > s_reportLifetime)
                 _shortages.Remove(member);
         if (!_alarm.IsReady) return;
         foreach (var member in _shortages.Keys.Except(_alarm.Members))
         {
-            _node.StorageLogger.LogWarning(
-                "Alarm NOSPACE: the disk of {Member} is nearly full, or its store has reached storage.quota. "
-                + "The cluster refuses puts until there is space",
-                _node.NameOf(member));
+            _node.StorageLogger.LogWarning("Alarm NOSPACE: {Reason}. The cluster refuses puts until there is space", Describe(member));
             _alarm.Change(member, isActive: true);
             return;
         }

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Requests;
@@ -48,6 +49,8 @@ internal sealed partial class NodeInstance
     /// <summary>The watches on the store. They end when this instance stops.</summary>
     public WatchHub Watches => _store.Watches;
 
+    public ValueReader Reader => _store.Watches.Reader;
+
     /// <summary>Completes when the actors have stopped. Faults if an actor or the disk failed.</summary>
     public Task Completion => _environment.Lifetime.Completion;
 
@@ -81,10 +84,12 @@ internal sealed partial class NodeInstance
         var configured = NodeIdentity.Find(services.Files, options);
         var machine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
         {
-            QuotaBytes = options.Log.QuotaBytes ?? StorageOptions.DefaultQuotaBytes,
+            QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
+            DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
         };
         var storage = NodeStorage.Open(services.Files, options, configured, services.Incarnations.Next, machine, isRestart);
         var identity = NodeIdentity.FromStorage(configured, storage);
+        machine.Watches.Reader = new(storage.Values, services.Time, options.Limits.RequestTimeout);
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
         if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
             logger.LogWarning("{Node} {Note}", options.Name, exposure);
@@ -119,9 +124,11 @@ internal sealed partial class NodeInstance
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
             view.MembersChanged += changed;
+            var auth = new StartupAuthGuard(storage.ReadEntries(storage.Durable.Snapshot.Index));
             var actors = new NodeActors(environment.Actors, setup);
+            storage.ForgetCommands();
             environment.Open(actors);
-            return new(services, environment, actors, storage, machine, new(storage.Durable));
+            return new(services, environment, actors, storage, machine, auth);
         }
         catch
         {

@@ -26,7 +26,13 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
 
     /// <summary>Whether less than twice the reserve was free at the last measurement. Any thread can read it.</summary>
-    public bool IsNearReserve => FreeBytes < 2 * reserveBytes;
+    public bool IsNearReserve => FreeBytes - SnapshotBytes < 2 * reserveBytes;
+
+    /// <summary>Space that counts as used, because no value file can be deleted before the next snapshot has been written.</summary>
+    public long SnapshotBytes { get; set; }
+
+    /// <summary>How much can be written before the disk <see cref="IsNearReserve"/>.</summary>
+    public long? RoomBytes => FreeBytes is { } free ? Math.Max(0, free - SnapshotBytes - (2 * reserveBytes)) : null;
 
     public DiskSpace Measure()
     {
@@ -34,6 +40,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         _measuredAt = time.GetTimestamp();
         var freeBytes = files.GetFreeBytes(directory);
         Volatile.Write(ref _freeBytes, freeBytes);
-        return _space = freeBytes >= reserveBytes ? DiskSpace.Enough : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
+        return _space = freeBytes - SnapshotBytes >= reserveBytes ? DiskSpace.Enough
+            : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
     }
 }

@@ -63,9 +63,16 @@ internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names
 /// <summary>
 /// Sent to the leader once a second while the sender's disk is nearly full or its store has reached its quota.
 /// </summary>
-internal sealed record SpaceShortage : PeerMessage
+internal sealed record SpaceShortage(Shortage Kind) : PeerMessage;
+
+/// <summary>What a member has run out of. The numbers are part of the wire format.</summary>
+internal enum Shortage
 {
-    public static readonly SpaceShortage Instance = new();
+    /// <summary>The member's release does not say.</summary>
+    Unknown = 0,
+    Disk = 1,
+    MemoryQuota = 2,
+    DiskQuota = 3,
 }
 
 /// <summary>The leader asks for a hash of a member's state, to detect corruption.</summary>

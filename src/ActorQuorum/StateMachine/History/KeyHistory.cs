@@ -26,16 +26,15 @@ internal sealed class KeyHistory
 
     public KeyHistory() => _first = _last = _recent = new(null, 0, 0);
 
-    /// <summary>Restores a history from a snapshot. The versions must be sorted by revision.</summary>
+    /// <summary>Restores a history from a snapshot. The versions must be sorted by revision and then by key.</summary>
     public KeyHistory(IEnumerable<KeyVersion> versions, long revision, long oldest)
         : this()
     {
         foreach (var version in versions)
         {
-            Add(version);
+            Append(version);
         }
 
-        Close();
         (_revision, _oldest) = (revision, oldest);
     }
 
@@ -217,7 +216,7 @@ internal sealed class KeyHistory
         _addedBytes += GetSize(version);
     }
 
-    private static long GetSize(KeyVersion version) => VersionBytes + version.Key.Length + version.Value.Length;
+    private static long GetSize(KeyVersion version) => VersionBytes + version.Key.Length + version.ValueLength;
 
     /// <summary>Reads the history on any thread. It stops early if a concurrent compaction has removed the next version.</summary>
     internal struct Reader

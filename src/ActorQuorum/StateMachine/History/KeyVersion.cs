@@ -1,25 +1,23 @@
+using ActorQuorum.Durability.Values;
+
 namespace ActorQuorum.StateMachine.History;
 
 /// <summary>
 /// The state of a key after a change. Each version points to its predecessor, so a key's history is a linked list from newest to oldest.
-/// A version is immutable, except that a compaction sets <see cref="Older"/> to null. A reader on another thread must check
-/// <see cref="CompactedRevision"/> after walking the list, in case a compaction cut the list short.
+/// A version is immutable, except that its value can move, and that a compaction sets <see cref="Older"/> to null. A reader on another
+/// thread must check <see cref="CompactedRevision"/> after walking the list, in case a compaction cut the list short.
 /// </summary>
-internal sealed class KeyVersion
+internal sealed class KeyVersion : StoredValue
 {
     private KeyVersion? _older;
 
     private KeyVersion(
         byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
-    {
-        Key = key;
-        ModRevision = revision;
-        CreateRevision = createRevision;
-        Version = version;
-        Value = value;
-        Lease = lease;
-        _older = older;
-    }
+        : base(value) =>
+        (Key, ModRevision, CreateRevision, Version, Lease, _older) = (key, revision, createRevision, version, lease, older);
+
+    private KeyVersion(byte[] key, long revision, long createRevision, long version, in ValueReference value, long lease)
+        : base(value) => (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
 
     /// <summary>The key. All versions of a key share one array.</summary>
     public byte[] Key { get; }
@@ -34,9 +32,6 @@ internal sealed class KeyVersion
 
     /// <summary>The lease that the key belongs to; zero for none, and for a tombstone.</summary>
     public long Lease { get; }
-
-    /// <summary>The value; empty for a tombstone.</summary>
-    public ReadOnlyMemory<byte> Value { get; }
 
     /// <summary>The version before this one; null if there is none, or if it was dropped.</summary>
     public KeyVersion? Older => Volatile.Read(ref _older);
@@ -57,6 +52,9 @@ internal sealed class KeyVersion
     public static KeyVersion Restored(
         byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease) =>
         new(key, revision, createRevision, version, value, lease, null);
+
+    public static KeyVersion Restored(byte[] key, long revision, long createRevision, long version, in ValueReference value, long lease) =>
+        new(key, revision, createRevision, version, value, lease);
 
     /// <summary>Links a restored version to its predecessor. Call this method before the version is visible to other threads.</summary>
     public void LinkOlder(KeyVersion older) => _older = older;

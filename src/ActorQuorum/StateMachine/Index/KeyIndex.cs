@@ -28,7 +28,10 @@ internal sealed class KeyIndex
 
     public long VersionsWritten { get; private set; }
 
-    public KeySizes Sizes { get; private set; }
+    public KeySizes Sizes { get; set; }
+
+    /// <summary>The new versions whose values belong on the disk. The store takes them once readers can see them.</summary>
+    public List<KeyVersion> Unwritten { get; } = [];
 
     /// <summary>The current root, valid only until the next edit. Use <see cref="Freeze"/> to get an immutable root.</summary>
     public KeyIndexRoot Current => new(_root, _live, Leases, Sizes);
@@ -50,6 +53,7 @@ internal sealed class KeyIndex
     {
         (_root, _live, Leases, Sizes) = (frozen.Node, frozen.Live, frozen.Leases, frozen.Sizes);
         History.Undo();
+        while (Unwritten is [.., var last] && last.ModRevision > History.Revision) Unwritten.RemoveAt(Unwritten.Count - 1);
     }
 
     /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
@@ -61,6 +65,7 @@ internal sealed class KeyIndex
         (_root, _live, _edition, Leases, Sizes) = (fork._root, fork._live, fork._edition, fork.Leases, fork.Sizes);
         VersionsWritten += fork.VersionsWritten;
         History.AdoptPending(fork.History);
+        Unwritten.AddRange(fork.Unwritten);
     }
 
     /// <summary>Adds a version of a key.</summary>
@@ -118,6 +123,7 @@ internal sealed class KeyIndex
     {
         var root = Write(_root, ref edit, isRightmost: true);
         History.Add(edit.NewVersion!);
+        if (Sizes.BelongsOnDisk(edit.NewVersion!)) Unwritten.Add(edit.NewVersion!);
         VersionsWritten++;
         _live += edit.LiveDelta;
         Sizes = Sizes.With(edit.NewVersion!, edit.Previous);

@@ -3,14 +3,15 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>Bulk-loads a key index from sorted keys: it fills the leaves, then builds the branches bottom-up.</summary>
-internal sealed class KeyIndexBuilder
+/// <param name="minDiskBytes">See <see cref="KeySizes.MinDiskBytes"/>.</param>
+internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 {
     private readonly List<IndexChild> _leaves = [];
     private IndexLeaf _leaf = new(edition: 0);
 
     public int Live { get; private set; }
 
-    public KeySizes Sizes { get; private set; }
+    public KeySizes Sizes { get; private set; } = new() { MinDiskBytes = minDiskBytes };
 
     /// <summary>Adds a key, which must be greater than all keys before it.</summary>
     public void Add(byte[] key, KeyVersion newest)

@@ -46,26 +46,22 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>The keys of <paramref name="interval"/> that were live at <paramref name="revision"/>, in ascending order.</summary>
     public LiveKeys Scan(KeyInterval interval, long revision = Newest) => new(this, interval, revision);
 
-    /// <summary>Returns all keys in ascending order, including deleted ones that have not been removed yet.</summary>
-    public IEnumerable<IndexSlot> All()
+    /// <summary>Returns all keys from the given one on, including deleted ones that have not been removed yet.</summary>
+    public IEnumerable<IndexSlot> All(ReadOnlyMemory<byte> from = default)
     {
         var pending = new Stack<IndexNode>([Node]);
         while (pending.TryPop(out var node))
         {
             if (node is IndexBranch branch)
             {
-                for (var i = branch.Count - 1; i >= 0; i--)
-                {
-                    pending.Push(branch.Children[i].Node);
-                }
-
+                var first = from.IsEmpty ? 0 : branch.Search(from.Span);
+                for (var i = branch.Count - 1; i >= first; i--) pending.Push(branch.Children[i].Node);
                 continue;
             }
 
-            for (var i = 0; i < node.Count; i++)
-            {
-                yield return ((IndexLeaf)node).Slots[i];
-            }
+            var at = from.IsEmpty ? 0 : ((IndexLeaf)node).Search(from.Span);
+            from = default;
+            for (var i = at < 0 ? ~at : at; i < node.Count; i++) yield return ((IndexLeaf)node).Slots[i];
         }
     }
 

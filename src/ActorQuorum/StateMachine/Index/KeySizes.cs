@@ -2,38 +2,60 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>The memory usage of the keys in an index, maintained incrementally with each edit.</summary>
-/// <param name="TotalBytes">The size of all keys and all their versions.</param>
-/// <param name="LatestBytes">The size of the live keys and their newest versions, which a compaction cannot free.</param>
+/// <summary>The space that the keys in an index take, maintained incrementally with each edit.</summary>
+/// <param name="TotalBytes">The memory for all keys and all their versions.</param>
+/// <param name="LatestBytes">The memory for the live keys and their newest versions, which a compaction cannot free.</param>
 internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 {
     /// <summary>The overhead per key: the array header and the slot in the tree.</summary>
     private const int KeyBytes = 50;
 
-    /// <summary>The overhead per version: the object, its slot in the history, and the value's array header.</summary>
-    private const int VersionBytes = 110;
+    /// <summary>The overhead per version: the object and its slot in the history.</summary>
+    private const int VersionBytes = 96;
+
+    /// <summary>The overhead of a value in memory, beyond that of a reference to the disk.</summary>
+    private const int ArrayBytes = 14;
 
     private const int LeasedKeyBytes = 70;
 
+    /// <summary>Values of this size or more belong on the disk. Zero if all values stay in memory.</summary>
+    public int MinDiskBytes { get; init; }
+
+    /// <summary>The size of all values that belong on the disk, whether or not they have been written yet.</summary>
+    public long DiskBytes { get; init; }
+
+    /// <summary>The part of <see cref="DiskBytes"/> that a compaction cannot free.</summary>
+    public long LatestDiskBytes { get; init; }
+
+    public bool BelongsOnDisk(KeyVersion version) => MinDiskBytes > 0 && version.ValueLength >= MinDiskBytes;
+
     /// <summary>Adds the size of a new version. <paramref name="previous"/> is null if the key is new to the index.</summary>
-    public KeySizes With(KeyVersion version, KeyVersion? previous) => new(
-        TotalBytes + GetSize(version) + (previous is null ? GetSize(version.Key) : 0),
-        LatestBytes + GetLiveSize(version) - (previous is null ? 0 : GetLiveSize(previous)));
+    public KeySizes With(KeyVersion version, KeyVersion? previous) => this with
+    {
+        TotalBytes = TotalBytes + GetSize(version) + (previous is null ? GetSize(version.Key) : 0),
+        LatestBytes = LatestBytes + GetLiveSize(version) - (previous is null ? 0 : GetLiveSize(previous)),
+        DiskBytes = DiskBytes + GetDiskSize(version),
+        LatestDiskBytes = LatestDiskBytes + GetDiskSize(version) - (previous is null ? 0 : GetDiskSize(previous)),
+    };
 
     /// <summary>Subtracts the sizes of a version's predecessors. Call this method before unlinking them.</summary>
     public KeySizes WithoutOlderThan(KeyVersion version)
     {
-        var totalBytes = TotalBytes;
-        for (var older = version.Older; older is not null; older = older.Older) totalBytes -= GetSize(older);
-        return this with { TotalBytes = totalBytes };
+        var (totalBytes, diskBytes) = (TotalBytes, DiskBytes);
+        for (var older = version.Older; older is not null; older = older.Older)
+            (totalBytes, diskBytes) = (totalBytes - GetSize(older), diskBytes - GetDiskSize(older));
+        return this with { TotalBytes = totalBytes, DiskBytes = diskBytes };
     }
 
     /// <summary>Subtracts the size of a removed key whose only remaining version is a tombstone.</summary>
     public KeySizes Without(KeyVersion tombstone) => this with { TotalBytes = TotalBytes - GetSize(tombstone) - GetSize(tombstone.Key) };
 
-    private static long GetLiveSize(KeyVersion version) => version.IsLive ? GetSize(version) + GetSize(version.Key) : 0;
-
     private static long GetSize(byte[] key) => KeyBytes + key.Length;
 
-    private static long GetSize(KeyVersion version) => VersionBytes + version.Value.Length + (version.Lease == 0 ? 0 : LeasedKeyBytes);
+    private long GetLiveSize(KeyVersion version) => version.IsLive ? GetSize(version) + GetSize(version.Key) : 0;
+
+    private long GetDiskSize(KeyVersion version) => BelongsOnDisk(version) ? version.ValueLength : 0;
+
+    private long GetSize(KeyVersion version) =>
+        VersionBytes + (BelongsOnDisk(version) ? 0 : ArrayBytes + version.ValueLength) + (version.Lease == 0 ? 0 : LeasedKeyBytes);
 }

@@ -22,10 +22,11 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
         if (!processors.TryFind(name, out var handler)) throw new MissingProcessorException(name, logIndex);
         var before = index.Freeze();
         var transaction = new ProcessorTransaction(index, revision);
-        if (Call(name, handler, transaction, fields.Payload, logIndex) is { } refusal)
+        var refusal = Call(name, handler, transaction, fields.Payload, logIndex);
+        if (refusal is not null || transaction.Unavailable is not null)
         {
             index.Revert(before);
-            return refusal;
+            return transaction.Unavailable is { } failure ? throw failure : refusal;
         }
 
         HasChanged = transaction.HasRewritten ? CoalesceWrites(transaction.WrittenKeys, before) : transaction.WrittenKeys.Count > 0;
@@ -63,6 +64,7 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
             // A deterministic handler throws the same exception on every node, so it is safe to refuse the command. Running out of memory
             // or stack depends on the machine, so those exceptions are not caught and stop the node.
             if (transaction.ExceededLimit is { } overrun) return ProcessorRefusal.RefusedByHandler(name, overrun);
+            if (transaction.Unavailable is not null) return null;
             if (e is ProcessorException) return ProcessorRefusal.RefusedByHandler(name, e.Message);
             processors.ReportFailure(name, logIndex, e);
             return ProcessorRefusal.Failed(name);

@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.Stores;
 
@@ -39,6 +40,9 @@ public sealed class ProcessorTransaction
     /// <summary>The limit that was exceeded, or null. The command then fails, even if the handler catches the exception.</summary>
     internal string? ExceededLimit { get; private set; }
 
+    /// <summary>Why a value could not be read, or null. The command is then undone, even if the handler catches the exception.</summary>
+    internal ValueUnavailableException? Unavailable { get; private set; }
+
     /// <summary>Whether a key was changed more than once.</summary>
     internal bool HasRewritten { get; private set; }
 
@@ -50,7 +54,7 @@ public sealed class ProcessorTransaction
     public Bytes? Get(Bytes key)
     {
         Charge(key);
-        return _index.Current.TryFind(key.Span, out var found) ? (Bytes?)new Bytes(found.Newest.Value) : null;
+        return _index.Current.TryFind(key.Span, out var found) ? (Bytes?)Read(found.Newest) : null;
     }
 
     /// <summary>Writes a key.</summary>
@@ -91,7 +95,7 @@ public sealed class ProcessorTransaction
         {
             if (found.Count == limit) break;
             Charge();
-            found.Add(new(new(slot.Key), new(slot.Newest.Value)));
+            found.Add(new(new(slot.Key), Read(slot.Newest)));
         }
 
         return found;
@@ -109,6 +113,19 @@ public sealed class ProcessorTransaction
 
     /// <summary>Disables the transaction after the handler has returned.</summary>
     internal void Close() => _isClosed = true;
+
+    private Bytes Read(StoredValue value)
+    {
+        try
+        {
+            return new(value.Value);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            Unavailable ??= failure;
+            throw;
+        }
+    }
 
     private void Charge(Bytes key)
     {

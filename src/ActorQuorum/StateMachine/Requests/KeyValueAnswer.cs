@@ -26,9 +26,10 @@ internal static class KeyValueAnswer
             return new(size, default);
         }
 
+        using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         Write(ref writer, 2, previous, keysOnly: false);
-        return Complete(payload, memory);
+        return new EncodedAnswer(size, payload);
     }
 
     public static EncodedAnswer DeleteRange(int deleted, ReadOnlySpan<IndexSlot> previous, long previousSizeBytes, MemoryBudget? memory)
@@ -39,6 +40,7 @@ internal static class KeyValueAnswer
             return new(size, default);
         }
 
+        using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         writer.Number(2, deleted);
         foreach (ref readonly var slot in previous)
@@ -46,7 +48,7 @@ internal static class KeyValueAnswer
             Write(ref writer, 3, slot, keysOnly: false);
         }
 
-        return Complete(payload, memory);
+        return new EncodedAnswer(size, payload);
     }
 
     public static EncodedAnswer Range(in IndexSlot slot, bool keysOnly, MemoryBudget? memory)
@@ -57,10 +59,11 @@ internal static class KeyValueAnswer
             return new(size, default);
         }
 
+        using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         Write(ref writer, 2, slot, keysOnly);
         writer.Number(4, 1);
-        return Complete(payload, memory);
+        return new EncodedAnswer(size, payload);
     }
 
     /// <summary>
@@ -86,6 +89,7 @@ internal static class KeyValueAnswer
             return new EncodedAnswer(size, default);
         }
 
+        using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         remaining = selected;
         for (var writing = root.Scan(fields.Interval); remaining > 0 && writing.MoveNext(); remaining--)
@@ -94,7 +98,7 @@ internal static class KeyValueAnswer
         }
 
         WriteTrailer(ref writer, hasMore, count);
-        return Complete(payload, memory);
+        return new EncodedAnswer(size, payload);
     }
 
     /// <summary>Encodes keys that have already been collected. Returns null if the response would be too large.</summary>
@@ -117,6 +121,7 @@ internal static class KeyValueAnswer
             return new EncodedAnswer(size, default);
         }
 
+        using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         foreach (ref readonly var slot in selected)
         {
@@ -124,7 +129,7 @@ internal static class KeyValueAnswer
         }
 
         WriteTrailer(ref writer, hasMore, count);
-        return Complete(payload, memory);
+        return new EncodedAnswer(size, payload);
     }
 
     /// <summary>Allocates the array for a response. Returns false if no caller is waiting or if there is not enough memory.</summary>
@@ -149,13 +154,6 @@ internal static class KeyValueAnswer
         }
     }
 
-    /// <summary>Releases the memory reservation for a finished response. From here on, the sender accounts for the memory.</summary>
-    public static EncodedAnswer Complete(byte[] payload, MemoryBudget? memory)
-    {
-        memory?.ReturnAnswer(payload.Length);
-        return new(payload.Length, payload);
-    }
-
     private static long GetTrailerSize(bool hasMore, int count) =>
         WireWriter.NumberFieldSize(hasMore ? 1UL : 0) + WireWriter.NumberFieldSize((ulong)count);
 
@@ -173,19 +171,28 @@ internal static class KeyValueAnswer
         writer.Number(2, version.CreateRevision);
         writer.Number(3, version.ModRevision);
         writer.Number(4, version.Version);
-        writer.Bytes(5, keysOnly ? default : version.Value.Span);
+        if (!keysOnly && version.ValueLength > 0) version.CopyTo(writer.Reserve(5, version.ValueLength));
         writer.Number(6, version.Lease);
     }
 
     private static long MessageSize(in IndexSlot slot, bool keysOnly)
     {
         var version = slot.Newest;
-        var valueBytes = keysOnly ? 0 : version.Value.Length;
+        var valueBytes = keysOnly ? 0 : version.ValueLength;
         return WireWriter.LengthFieldSize(slot.Key.Length)
             + WireWriter.NumberFieldSize((ulong)version.CreateRevision)
             + WireWriter.NumberFieldSize((ulong)version.ModRevision)
             + WireWriter.NumberFieldSize((ulong)version.Version)
             + (valueBytes == 0 ? 0 : WireWriter.LengthFieldSize(valueBytes))
             + WireWriter.NumberFieldSize((ulong)version.Lease);
+    }
+
+    /// <summary>
+    /// Releases the memory reservation when a response is finished, or when one of its values cannot be read. The sender accounts for the
+    /// memory of a finished response.
+    /// </summary>
+    internal readonly ref struct Charge(byte[] payload, MemoryBudget? memory)
+    {
+        public void Dispose() => memory?.ReturnAnswer(payload.Length);
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -65,12 +66,24 @@ internal static class RangeAnswer
             if (found.Count / 2 < needed) continue;
 
             // Drop the keys that can no longer be in the answer, so that the list never exceeds twice the needed size.
-            found.Sort(order!);
+            Sort(found, order!);
             found.RemoveRange(needed, found.Count - needed);
         }
 
-        if (order is not null) found.Sort(order);
+        if (order is not null) Sort(found, order);
         return count;
+    }
+
+    private static void Sort(List<IndexSlot> found, Comparison<IndexSlot> order)
+    {
+        try
+        {
+            found.Sort(order);
+        }
+        catch (InvalidOperationException wrapper) when (wrapper.InnerException is ValueUnavailableException cause)
+        {
+            throw cause;
+        }
     }
 
     private static bool IsOutOfBounds(KeyVersion version, in RangeFields fields) =>

@@ -17,6 +17,7 @@ internal sealed record Refusal(int Code, string Error)
     private const int NotImplemented = 12;
     private const int Internal = 13;
     private const int Unavailable = 14;
+    private const int DataLoss = 15;
 
     public static Refusal NoKey { get; } = new(InvalidArgument, "etcdserver: key is not provided");
 
@@ -82,6 +83,12 @@ internal sealed record Refusal(int Code, string Error)
 
     /// <summary>This attempt had no effect, and the store no longer knows about earlier ones.</summary>
     public static Refusal SessionExpired { get; } = new(Unavailable, EtcdErrors.SessionExpired);
+
+    /// <summary>The request needs a damaged value, and had no effect.</summary>
+    public static Refusal ValueLost { get; } = new(
+        DataLoss,
+        "actorquorum: a value on this member's disk is damaged, and no other member has supplied it; the member's log names the key. "
+        + "Overwrite or delete that key, or restore a backup");
 
     public static Refusal TooManyIdempotencyKeys { get; } = new(ResourceExhausted, EtcdErrors.TooManyKeys);
 

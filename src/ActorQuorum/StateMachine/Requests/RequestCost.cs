@@ -160,7 +160,7 @@ internal ref struct RequestCost
         var scan = _index.Scan(interval, revision);
         for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
         {
-            _bytesLeft -= scan.Current.Key.Length + (readsValues ? scan.Current.Newest.Value.Length : 0);
+            _bytesLeft -= scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0);
             if (--_keysLeft < 0 || _bytesLeft < 0) return false;
         }
 

@@ -36,9 +36,10 @@ internal sealed class TxnAnswer(bool isSuccess)
             return new(_sizeBytes, default);
         }
 
+        using var charge = new KeyValueAnswer.Charge(payload, memory);
         var writer = new WireWriter(payload);
         Write(ref writer);
-        return KeyValueAnswer.Complete(payload, memory);
+        return new(_sizeBytes, payload);
     }
 
     private void Add(Part part)

@@ -8,10 +8,6 @@ namespace ActorQuorum.StateMachine.Transactions;
 /// <summary>Applies validated writes at a given revision and builds their responses.</summary>
 internal static class KeyValueEdits
 {
-    // A stored value references the command's array only if the array holds at most this many other bytes (prefix, key, tags and
-    // lengths). A larger array is likely a network frame or a log segment, and a reference would keep it from being garbage-collected.
-    private const int SharedSlackBytes = 512;
-
     /// <summary>
     /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
     /// </summary>
@@ -29,10 +25,12 @@ internal static class KeyValueEdits
             lease = fields.IgnoresLease ? existing.Newest.Lease : lease;
         }
 
-        var previous = index.Put(fields.Key.Span, fields.IgnoresValue ? value : ShareOrCopy(value), revision, lease);
-        return fields.WantsPrevious && previous is { IsLive: true }
-            ? KeyValueAnswer.Put(new IndexSlot(fields.Key.ToArray(), previous), memory)
-            : default(EncodedAnswer);
+        // Read before writing, so that a value that is not available leaves nothing to undo.
+        var answer = fields.WantsPrevious && index.Current.TryFind(fields.Key.Span, out var previous)
+            ? KeyValueAnswer.Put(previous, memory)
+            : default;
+        index.Put(fields.Key.Span, value, revision, lease);
+        return answer;
     }
 
     /// <summary>Deletes a range. Returns null and changes nothing if the response would be too large.</summary>
@@ -75,17 +73,5 @@ internal static class KeyValueEdits
         return deleted.Count == 0
             ? default(EncodedAnswer)
             : KeyValueAnswer.DeleteRange(deleted.Count, fields.WantsPrevious ? previous : default, sizeBytes, memory);
-    }
-
-    // The log keeps the command in memory anyway, so avoid a copy if the command's array contains little besides the value.
-    private static ReadOnlyMemory<byte> ShareOrCopy(ReadOnlyMemory<byte> value)
-    {
-        if (value.IsEmpty)
-        {
-            return default;
-        }
-
-        var isShared = MemoryMarshal.TryGetArray(value, out var segment) && segment.Array!.Length - value.Length <= SharedSlackBytes;
-        return isShared ? value : value.ToArray();
     }
 }

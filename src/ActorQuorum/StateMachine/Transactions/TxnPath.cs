@@ -24,7 +24,7 @@ internal sealed class TxnPath
 
     /// <summary>
     /// Whether the txn can fail after its first write. That happens if the response grows too large, or if a put sets <c>ignore_value</c>
-    /// or <c>ignore_lease</c> for a key that the txn has deleted.
+    /// or <c>ignore_lease</c> for a key that the txn has deleted. The same operations can find that a value is not available.
     /// </summary>
     public bool MayFail => _writes && _dependsOnWrites;
 

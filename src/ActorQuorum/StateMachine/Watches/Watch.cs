@@ -87,7 +87,7 @@ internal sealed class Watch : IDisposable
             versions++;
             if (!Options.Includes(version)) continue;
             changes.Add(version);
-            sizeBytes += version.Key.Length + version.Value.Length;
+            sizeBytes += version.Key.Length + version.ValueLength;
         }
 
         // A concurrent compaction may have dropped versions during the read.
@@ -103,6 +103,21 @@ internal sealed class Watch : IDisposable
 
     /// <summary>Returns the version before a change, or null if the key did not exist or the version was compacted.</summary>
     public KeyVersion? GetPrevious(KeyVersion change) => change.ModRevision > _hub.Source.History.Oldest ? change.Previous : null;
+
+    /// <summary>Refuses to load more values from the disk than fit in memory. One revision can delete the whole store.</summary>
+    /// <exception cref="QuorumException">The values are too large.</exception>
+    public void ThrowIfTooLarge(IEnumerable<KeyVersion> changes, bool withPrevious)
+    {
+        var sizeBytes = 0L;
+        foreach (var change in changes) sizeBytes += GetDiskSize(change) + (withPrevious ? GetDiskSize(GetPrevious(change)) : 0);
+        if (sizeBytes <= _hub.MaxLoadedBytes) return;
+        throw new QuorumException(
+            QuorumError.TooLarge,
+            $"the events of one revision have {sizeBytes} bytes of values, but limits.client-memory allows {_hub.MaxLoadedBytes}; "
+            + "read the keys again and watch from there, or watch with fragments or without previous values");
+
+        static long GetDiskSize(KeyVersion? version) => version?.Reference?.Length ?? 0;
+    }
 
     /// <summary>
     /// Registers for the next change. If this method returns true, do not read until <see cref="OnReady"/> is called. If it returns

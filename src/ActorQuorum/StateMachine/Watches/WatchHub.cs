@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Watches;
@@ -30,6 +31,12 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>How much recent history a compaction keeps in memory while watches are open.</summary>
     public long RetainedBytes { get; set; } = 64 << 20;
 
+    /// <summary>Reads the values of changes.</summary>
+    public ValueReader Reader { get; set; } = ValueReader.Direct;
+
+    /// <summary>How many bytes of values a watch may load from the disk at once.</summary>
+    public long MaxLoadedBytes { get; init; } = long.MaxValue;
+
     public WatchSource Source => _source;
 
     public bool IsStopped => _isStopped;
@@ -55,7 +62,17 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// Returns the oldest revision that a compaction must keep for lagging watches, or the current <paramref name="revision"/> if there
     /// are no watches. Only the thread that modifies the store may call this method.
     /// </summary>
-    public long GetOldestNeeded(long revision) => Count == 0 ? revision : _source.History.FindRecent(RetainedBytes);
+    /// <param name="revision">The current revision.</param>
+    /// <param name="isExact">Whether to keep nothing for watches that are up to date. A few deletes can pin any amount of disk.</param>
+    public long GetOldestNeeded(long revision, bool isExact = false)
+    {
+        if (Count == 0) return revision;
+        var recent = _source.History.FindRecent(RetainedBytes);
+        if (!isExact || !_gate.TryEnter()) return recent;
+        var matched = _waiting == Count ? _matchedRevision : 0;
+        _gate.Exit();
+        return Math.Max(recent, matched);
+    }
 
     /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
     public void Announce()

@@ -137,14 +137,10 @@ public sealed class AuthStateTests
     {
         var enable = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("enable"), Caller.Process));
         var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("user add a"), Caller.Process));
-        var started = new StartupAuthGuard(new(HardState.Initial, [enable, other]));
+        var started = new StartupAuthGuard([enable, other]);
 
         AccessRules.CheckRoot(started.GetState(_rig.Store.Publish(1, 1)), default).ShouldBe(AuthRefusal.NoUser);
         started.GetState(_rig.Store.Publish(2, 1)).ShouldBeSameAs(_rig.State);
-
-        // The snapshot includes the command.
-        started = new(new(HardState.Initial, [enable, other]) { Snapshot = SnapshotMetadata.None with { Index = 2 } });
-        started.GetState(_rig.Store.Publish(0, 1)).ShouldBeSameAs(_rig.State);
     }
 
     [Theory]
@@ -153,7 +149,7 @@ public sealed class AuthStateTests
     public void A_restarted_node_knows_that_its_users_are_outdated(string change, bool isLocked)
     {
         var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
-        var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
+        var started = new StartupAuthGuard([entry]);
 
         (started.IsReplaying(_rig.Store.Publish(1, 1)), started.GetState(_rig.Store.Publish(1, 1)) == AuthState.Locked)
             .ShouldBe((true, isLocked));
@@ -165,7 +161,7 @@ public sealed class AuthStateTests
     public void A_restarted_node_does_not_wait_for_a_command_that_a_new_leader_replaced()
     {
         var entry = new Entry(9, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("disable"), Caller.Process));
-        var started = new StartupAuthGuard(new(HardState.Initial, [entry]));
+        var started = new StartupAuthGuard([entry]);
 
         started.IsReplaying(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeFalse();
         started.GetState(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeSameAs(_rig.State);
@@ -175,7 +171,7 @@ public sealed class AuthStateTests
     public void A_node_starts_despite_a_damaged_auth_command_in_its_log()
     {
         var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
-        new StartupAuthGuard(new(HardState.Initial, [damaged]))
+        new StartupAuthGuard([damaged])
             .GetState(_rig.Store.Publish(1, 1)).ShouldBeSameAs(_rig.State);
         _rig.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
     }

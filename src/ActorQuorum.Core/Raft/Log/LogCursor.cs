@@ -1,0 +1,43 @@
+using System.Collections.Immutable;
+
+namespace ActorQuorum.Core.Raft.Log;
+
+/// <summary>Asks for entries that are only on the disk. The answer can have fewer of them, or none if the log has changed.</summary>
+/// <param name="Reader">The follower that needs them, or none for the state machine.</param>
+/// <param name="From">The first index.</param>
+/// <param name="Last">The highest index to read.</param>
+internal readonly record struct LogRead(MemberId Reader, long From, long Last);
+
+/// <summary>Supplies one reader with entries, from memory or from the disk. It holds the result of at most one disk read.</summary>
+internal sealed class LogCursor(MemberId reader)
+{
+    private ImmutableArray<Entry> _read = [];
+    private bool _isReading;
+
+    /// <summary>Like <see cref="RaftLog.Slice"/>, but returns nothing while the first entry is being read from the disk.</summary>
+    public ImmutableArray<Entry> Take(RaftLog log, long from, long last, long sizeBytes, List<LogRead> reads)
+    {
+        if (from >= log.FirstLoadedIndex)
+        {
+            _read = [];
+            return log.Slice(from, last, sizeBytes);
+        }
+
+        var start = _read.IsEmpty || from < _read[0].Index ? _read.Length : (int)Math.Min(from - _read[0].Index, _read.Length);
+        var end = start;
+        for (long size = 0; end < _read.Length && _read[end] is var entry && entry.Index <= last; end++)
+        {
+            // The log may have been truncated since the read. An entry with the same index and term is the same entry (Raft §5.3).
+            if (log.TermAt(entry.Index) != entry.Term) break;
+            size += entry.SizeBytes;
+            if (end > start && size > sizeBytes) break;
+        }
+
+        if (end > start) return _read[start..end];
+        if (!_isReading) reads.Add(new(reader, from, log.FirstLoadedIndex - 1));
+        (_read, _isReading) = ([], true);
+        return [];
+    }
+
+    public void OnRead(ImmutableArray<Entry> entries) => (_read, _isReading) = (entries, false);
+}

@@ -1,0 +1,71 @@
+using System.Buffers;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.NodeState;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>
+/// Reads the values from the disk at a limited rate, to find damage while other members still have intact copies. It reads all of them
+/// once per <c>storage.check-interval</c>, and the values of a single file as soon as damage was found there.
+/// </summary>
+internal sealed class ValueChecker(NodeContext context, NodeSetup node, SnapshotDisk disk, ValueStore values)
+{
+    /// <summary>A read counts as at least one page, because that is what it costs the disk.</summary>
+    private const int MinReadBytes = 4 << 10;
+
+    private static readonly TimeSpan s_suspectPause = TimeSpan.FromSeconds(1);
+
+    private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
+    private ValueScan? _all;
+    private (ValueScan Scan, HashSet<int> Files)? _suspects;
+    private TimeSpan _lastCheck;
+    private TimeSpan _nextSuspects;
+    private bool _isBusy;
+
+    public void Continue()
+    {
+        var now = context.Now;
+        if (_suspects is null && now >= _nextSuspects && values.Damaged.TakeSuspects() is { } files) _suspects = (new(), files);
+        if (now - _lastCheck >= node.Options.Log.CheckInterval) _all ??= new();
+
+        // Leave room for the reports of reads, which someone is waiting for.
+        if (_isBusy || (_suspects?.Scan ?? _all) is not { } scan || values.Damaged.Count > DamagedValues.MaxCount / 4) return;
+        if (!_rate.HasCapacity(now)) return;
+        _isBusy = true;
+        var (only, spentBytes) = (_suspects?.Files, 0L);
+        disk.Run(
+            () => spentBytes = scan.Advance(
+                node.View.State.View.Index, SnapshotDisk.PieceBytes, (version, value) => Check(version, value, only)),
+            () => OnStep(scan, spentBytes));
+    }
+
+    private long Check(KeyVersion version, ValueReference value, HashSet<int>? only)
+    {
+        if (only?.Contains(ValueFiles.GetNumber(value.Location)) == false) return 0;
+        var buffer = ArrayPool<byte>.Shared.Rent(value.Length);
+        if (values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length)) == ValueProblem.Damaged)
+            _ = values.Damaged.Report(version);
+        ArrayPool<byte>.Shared.Return(buffer);
+        return Math.Max(value.Length, MinReadBytes);
+    }
+
+    private void OnStep(ValueScan scan, long spentBytes)
+    {
+        _isBusy = false;
+        _rate.Spend(spentBytes);
+        if (!scan.IsFinished) return;
+        if (scan == _all)
+        {
+            (_all, _lastCheck) = (null, context.Now);
+            return;
+        }
+
+        // The damage may be in a compacted value that only the newest snapshot still refers to.
+        (_suspects, _nextSuspects) = (null, context.Now + s_suspectPause);
+        context.Storage.Tell(ValuesMoved.Instance);
+    }
+}

@@ -1,0 +1,162 @@
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.NodeState;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.History;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>
+/// Replaces damaged values. It asks the other members in turn, one request at a time, and accepts only bytes with the checksum that this
+/// node's index has. If the state machine is blocked by a value that nobody has any more, it asks the leader for a snapshot instead.
+/// </summary>
+internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotDisk disk, ValueStore values)
+{
+    private const int MaxKeyBytes = 16 << 10;
+
+    private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after giving up on a value its file is checked again. A member that has the value may have returned.</summary>
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
+
+    private readonly DamageLog _log = new(context, node, values);
+    private readonly Dictionary<StoredValue, Attempt> _attempts = [];
+    private readonly Dictionary<int, long> _givenUp = [];
+    private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
+    private long _number = node.FirstNumber;
+    private bool _isWriting;
+    private TimeSpan _nextRetry;
+    private TimeSpan _nextEscape;
+
+    public void Continue()
+    {
+        if (_givenUp.Count > 0 && context.Now >= _nextRetry)
+        {
+            foreach (var location in _givenUp.Values) values.Damaged.Suspect(location);
+            _givenUp.Clear();
+        }
+
+        if (_isWriting || values.Damaged.Count == 0 || context.Now - _request?.SentAt < s_replyTimeout) return;
+        _request = null;
+        var attempts = values.Damaged.List().ConvertAll(GetAttempt);
+        if (attempts.Exists(attempt => attempt.IsComplete)) Write(attempts.FindAll(attempt => attempt.IsComplete));
+        else Ask(attempts);
+    }
+
+    public void OnReply(MemberId from, ValueReply reply)
+    {
+        if (_request is not var (to, attempts, _) || (to, _number) != (from, reply.Number)) return;
+        _request = null;
+        foreach (var (attempt, piece) in attempts.Zip(reply.Pieces)) attempt.Add(from, piece);
+    }
+
+    private Attempt GetAttempt(StoredValue value)
+    {
+        if (_attempts.TryGetValue(value, out var attempt)) return attempt;
+        _attempts[value] = attempt = new((KeyVersion)value);
+        _log.Found(attempt.Version);
+
+        // The check reads past the cache, which may still have the right bytes.
+        var (reference, cached) = (value.Reference!.Value, new byte[value.ValueLength]);
+        if (values.TryReadCached(reference.Location, reference.Crc, cached)) attempt.Add(node.Self, new(cached, IsCompacted: false));
+        return attempt;
+    }
+
+    private void Ask(List<Attempt> attempts)
+    {
+        List<MemberId> others = [.. node.View.Members.Select(member => member.Id).Where(id => id != node.Self)];
+        var donors = others.FindAll(id => node.GetSupportedLevel(id) >= FeatureLevel.ValueFiles);
+        if (donors.Count == 0 && others.Count > 0) return;
+        foreach (var attempt in attempts.Where(attempt => donors.TrueForAll(attempt.RefusedBy.Contains))) GiveUp(attempt);
+        for (var i = 0; i < donors.Count; i++)
+        {
+            var (to, keyBytes) = (donors[(int)(++_number % donors.Count)], 0);
+            List<Attempt> batch =
+            [
+                .. attempts.Where(attempt => !attempt.RefusedBy.Contains(to)).Take(ValueMessage.MaxValues)
+                    .TakeWhile((attempt, at) => (keyBytes += attempt.Version.Key.Length) <= MaxKeyBytes || at == 0),
+            ];
+            if (batch.Count == 0 || !node.Peers.Send(to, new ValueRequest(_number, [.. batch.Select(attempt => attempt.Wanted)]))) continue;
+            _request = (to, batch, context.Now);
+            return;
+        }
+    }
+
+    /// <summary>If the disk has no room, the values are given up, and found again by the next check.</summary>
+    private void Write(List<Attempt> attempts)
+    {
+        (_isWriting, var isWritten) = (true, false);
+        var batch = attempts.ConvertAll(attempt => ((StoredValue)attempt.Version, attempt.Bytes));
+        disk.Run(() => isWritten = values.Writer.TryWrite(batch, caches: true), () =>
+        {
+            _isWriting = false;
+            foreach (var attempt in attempts) End(attempt, isWritten);
+            if (!isWritten) return;
+            _log.Healed();
+            context.Storage.Tell(ValuesMoved.Instance);
+        });
+    }
+
+    private void GiveUp(Attempt attempt)
+    {
+        var isBlocking = values.Blocking == attempt.Version;
+        if (attempt.CompactedBy.IsNone) _log.Lost(attempt.Version, isBlocking);
+        End(attempt, isHealed: false);
+        if (!isBlocking || attempt.CompactedBy.IsNone || context.Now < _nextEscape) return;
+
+        // Another member is past the entry that needs the value, so its state can replace this one. Only a leader sends snapshots.
+        _nextEscape = context.Now + s_replyTimeout;
+        var leader = node.View.Core.Leader;
+        if (leader == node.Self) context.Election.Tell(new HandOver(attempt.CompactedBy));
+        else if (node.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles)
+            node.Peers.Send(leader, new SnapshotWanted(node.View.State.AppliedIndex + 1));
+    }
+
+    private void End(Attempt attempt, bool isHealed)
+    {
+        _attempts.Remove(attempt.Version);
+        values.Damaged.End(attempt.Version, isHealed);
+        if (isHealed) return;
+        if (_givenUp.Count == 0) _nextRetry = context.Now + s_retryPause;
+        var location = attempt.Version.Reference!.Value.Location;
+        _givenUp[ValueFiles.GetNumber(location)] = location;
+    }
+
+    /// <summary>What the members have answered about one value. A large value arrives in pieces.</summary>
+    private sealed class Attempt(KeyVersion version)
+    {
+        private byte[] _bytes = [];
+        private int _filled;
+
+        public KeyVersion Version => version;
+
+        public HashSet<MemberId> RefusedBy { get; } = [];
+
+        public MemberId CompactedBy { get; private set; }
+
+        public bool IsComplete => _filled == version.ValueLength;
+
+        public ReadOnlyMemory<byte> Bytes => _bytes;
+
+        public WantedValue Wanted => new(version.Key, version.ModRevision, _filled);
+
+        public void Add(MemberId from, ValuePiece piece)
+        {
+            if (piece.IsCompacted) CompactedBy = from;
+            if (!piece.Bytes.IsEmpty && piece.Bytes.Length <= version.ValueLength - _filled)
+            {
+                if (_filled == 0) _bytes = new byte[version.ValueLength];
+                piece.Bytes.CopyTo(_bytes.AsMemory(_filled));
+                _filled += piece.Bytes.Length;
+                if (!IsComplete || Crc32C.Append(0, _bytes) == version.Crc) return;
+                _filled = 0;
+            }
+
+            RefusedBy.Add(from);
+        }
+    }
+}

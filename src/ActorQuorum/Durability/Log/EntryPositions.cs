@@ -1,0 +1,44 @@
+using System.Runtime.InteropServices;
+
+namespace ActorQuorum.Durability.Log;
+
+/// <summary>Where the record of each entry of one group begins. It takes eight bytes for an entry.</summary>
+internal sealed class EntryPositions
+{
+    private const int OffsetBits = 31;
+
+    private readonly List<long> _positions = [];
+    private long _firstIndex;
+
+    /// <summary>Adds an entry. It replaces the entries from its index on, or all entries if there would be a gap.</summary>
+    public void Add(long index, long segment, long offset)
+    {
+        if (index < _firstIndex || index > _firstIndex + _positions.Count) _firstIndex = index;
+        CollectionsMarshal.SetCount(_positions, (int)(index - _firstIndex));
+        _positions.Add((segment << OffsetBits) | offset);
+    }
+
+    public void RemoveUpTo(long index)
+    {
+        if (index < _firstIndex) return;
+        _positions.RemoveRange(0, (int)Math.Min(index + 1 - _firstIndex, _positions.Count));
+        _firstIndex = index + 1;
+    }
+
+    /// <summary>Returns the offsets of consecutive entries that begin within <paramref name="sizeBytes"/> in one segment.</summary>
+    public List<int> Find(long from, long last, int sizeBytes, out long segment)
+    {
+        List<int> offsets = [];
+        segment = 0;
+        if (from < _firstIndex || from >= _firstIndex + _positions.Count) return offsets;
+        var first = _positions[(int)(from - _firstIndex)];
+        segment = first >> OffsetBits;
+        foreach (var position in CollectionsMarshal.AsSpan(_positions)[(int)(from - _firstIndex)..])
+        {
+            if (from + offsets.Count > last || position >> OffsetBits != segment || position - first >= sizeBytes) break;
+            offsets.Add((int)(position & int.MaxValue));
+        }
+
+        return offsets;
+    }
+}

@@ -1,0 +1,78 @@
+using System.Buffers;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+/// <summary>
+/// Reads a snapshot of format 2 as a file of format 1, with its values in place. That file never exists: its bytes are produced as they
+/// are read, and are the same each time. Reading backwards starts again from the beginning, unless the bytes are among the last
+/// <see cref="KeptBytes"/>. This class is not thread-safe.
+/// </summary>
+/// <param name="index">The snapshot's file. It is closed with this object.</param>
+/// <param name="snapshot">The snapshot.</param>
+/// <param name="values">The store that has the values.</param>
+internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, ValueStore values) : ReadOnlyFile
+{
+    /// <summary>More than a transfer has in flight.</summary>
+    private const int KeptBytes = 512 << 10;
+
+    private readonly SnapshotHeader _header = snapshot.Header with { HasReferences = false };
+    private Expansion? _expansion;
+
+    /// <summary>The file of format 2.</summary>
+    public IFile Index => index;
+
+    public override long Length { get; } = SnapshotFormat.GetFileLength(snapshot.Header.ToBytes().Length, snapshot.References!.StateBytes);
+
+    /// <summary>Moves about <paramref name="budgetBytes"/> toward an offset. Returns true if a read there is cheap.</summary>
+    /// <inheritdoc cref="Read"/>
+    public bool Seek(long offset, int budgetBytes) => Produce(offset, offset, keptBytes: KeptBytes, budgetBytes).Length >= offset;
+
+    /// <exception cref="ValueUnavailableException">A value is damaged.</exception>
+    /// <exception cref="SnapshotDamagedException">The file of format 2 is damaged.</exception>
+    public override int Read(long offset, Span<byte> into) =>
+        Produce(offset, Math.Min(offset + into.Length, Length), KeptBytes + into.Length, long.MaxValue).Read(offset, into);
+
+    public override void Dispose()
+    {
+        _expansion?.Writer.Dispose();
+        index.Dispose();
+    }
+
+    private FileWindow Produce(long start, long end, int keptBytes, long budgetBytes)
+    {
+        if (_expansion is null || start < _expansion.Window.Start)
+        {
+            _expansion?.Writer.Dispose();
+            var window = new FileWindow();
+            _expansion = new(new(new SnapshotReader(index, snapshot.Path, withHash: false), values), new(window, _header), window);
+        }
+
+        var (reader, writer, output) = _expansion;
+        output.KeepFrom = start - keptBytes;
+
+        // After an exception in the middle of a run, the next read must start again.
+        _expansion = null;
+        for (var first = output.Length; output.Length < end && output.Length - first < budgetBytes;)
+        {
+            if (writer.WrittenBytes == snapshot.References!.StateBytes) writer.Complete();
+            else CopyRun(reader, writer);
+        }
+
+        _expansion = new(reader, writer, output);
+        return output;
+    }
+
+    private void CopyRun(ReferenceReader reader, SnapshotWriter writer)
+    {
+        writer.Write(reader.ReadRun(out var reference));
+        if (reference is not var (_, location, length, crc)) return;
+        var buffer = ArrayPool<byte>.Shared.Rent(length);
+        values.Read(location, crc, buffer.AsSpan(0, length));
+        writer.Write(buffer.AsSpan(0, length));
+        ArrayPool<byte>.Shared.Return(buffer);
+    }
+
+    private sealed record Expansion(ReferenceReader Reader, SnapshotWriter Writer, FileWindow Window);
+}

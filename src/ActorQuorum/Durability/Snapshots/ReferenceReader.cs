@@ -1,0 +1,89 @@
+using System.Buffers.Binary;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+/// <summary>Reads the state that a <see cref="ReferenceWriter"/> has written. It reads no values.</summary>
+/// <param name="inner">The snapshot.</param>
+/// <param name="values">The store with the value files. Null if only the head of the state is read.</param>
+internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values) : ISnapshotSource
+{
+    private const int MaxValueBytes = 256 << 20;
+
+    private readonly byte[] _run = new byte[ReferenceWriter.MaxRunBytes + ReferenceWriter.ReferenceBytes];
+    private int _length;
+    private int _consumed;
+    private ValueReference? _reference;
+
+    public SnapshotReferences References { get; } = new();
+
+    /// <summary>The value files that are missing or too short.</summary>
+    public SortedSet<int> IncompleteFiles { get; } = [];
+
+    public long MaxRemainingBytes => inner.MaxRemainingBytes + _length - _consumed;
+
+    public void Read(Span<byte> into)
+    {
+        while (!into.IsEmpty)
+        {
+            if (_consumed == _length) Continue();
+            var slice = _run.AsSpan(_consumed, Math.Min(into.Length, _length - _consumed));
+            slice.CopyTo(into);
+            _consumed += slice.Length;
+            into = into[slice.Length..];
+        }
+    }
+
+    public byte ReadByte()
+    {
+        if (_consumed == _length) Continue();
+        return _run[_consumed++];
+    }
+
+    public ValueReference? ReadReference(long length)
+    {
+        if (_consumed < _length || _reference is not { } reference) return null;
+        if (reference.Length != length) throw Damaged($"a value of {length} bytes refers to {reference.Length} bytes");
+        _reference = null;
+        if (values!.Files.Open(reference.Location, reference.Length)) return reference;
+        if (IncompleteFiles.Add(ValueFiles.GetNumber(reference.Location))) values.Damaged.Suspect(reference.Location);
+        return reference;
+    }
+
+    /// <summary>Returns the bytes of the next run, which are valid until the next call, and the reference after them.</summary>
+    public ReadOnlySpan<byte> ReadRun(out ValueReference? reference)
+    {
+        var head = inner.ReadByte() | (inner.ReadByte() << 8);
+        var (length, hasReference) = (head & ReferenceWriter.MaxRunBytes, head >= ReferenceWriter.HasReference);
+        if (length == 0) throw Damaged("a run is empty");
+        inner.Read(_run.AsSpan(0, length + (hasReference ? ReferenceWriter.ReferenceBytes : 0)));
+        reference = hasReference ? Decode(_run.AsSpan(length)) : null;
+        References.StateBytes += length + (long)(reference?.Length ?? 0);
+        return _run.AsSpan(0, length);
+    }
+
+    /// <summary>Checks that the last run was read completely.</summary>
+    public void Finish()
+    {
+        if (_consumed < _length || _reference is not null) throw Damaged("there are unexpected bytes after the state");
+    }
+
+    public SnapshotDamagedException Damaged(string problem) => inner.Damaged(problem);
+
+    public NewerFormatException Newer(string problem) => inner.Newer(problem);
+
+    private ValueReference Decode(ReadOnlySpan<byte> bytes)
+    {
+        var (location, length) = (BinaryPrimitives.ReadInt64LittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]));
+        if (ValueFiles.GetNumber(location) < 1 || length is < 1 or > MaxValueBytes) throw Damaged("a reference to a value is invalid");
+        References.Files.Add(ValueFiles.GetNumber(location));
+        return new(values!, location, length, BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]));
+    }
+
+    private void Continue()
+    {
+        if (_reference is not null) throw Damaged("it has a reference where no value belongs");
+        (_length, _consumed) = (ReadRun(out _reference).Length, 0);
+    }
+}

@@ -1,0 +1,75 @@
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>The values that wait in memory to be written. The state machine adds them, and the disk thread writes them.</summary>
+internal sealed class NewValues(ValueWriter writer, int batchBytes)
+{
+    /// <summary>The state machine pauses while this many batches are waiting.</summary>
+    private const int MaxBatches = 32;
+    private const int BatchesPerWrite = 4;
+
+    private readonly Lock _gate = new();
+    private readonly Queue<StoredValue> _values = new();
+    private readonly List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> _batch = [];
+    private long _sizeBytes;
+    private volatile bool _lacksRoom;
+
+    /// <summary>Called on the disk thread when <see cref="IsFull"/> has become false.</summary>
+    public Action? Drained { get; set; }
+
+    public long SizeBytes => Volatile.Read(ref _sizeBytes);
+
+    public bool HasBatch => SizeBytes >= batchBytes;
+
+    /// <summary>Whether the last write found the disk full.</summary>
+    public bool LacksRoom => _lacksRoom;
+
+    /// <summary>
+    /// Whether the state machine must pause. It continues on a full disk, because only deletes and compactions can free space there.
+    /// The cluster refuses puts in the meantime.
+    /// </summary>
+    public bool IsFull => SizeBytes > (long)MaxBatches * batchBytes && !_lacksRoom;
+
+    public void Add(IEnumerable<StoredValue> values)
+    {
+        lock (_gate)
+        {
+            foreach (var value in values)
+            {
+                _values.Enqueue(value);
+                _sizeBytes += value.ValueLength;
+            }
+        }
+    }
+
+    /// <summary>Writes the oldest values, and returns their size. Returns zero if there are none, or if the disk has no room.</summary>
+    public long WriteNext()
+    {
+        var size = 0L;
+        lock (_gate)
+        {
+            foreach (var value in _values)
+            {
+                _batch.Add((value, value.Value));
+                if ((size += value.ValueLength) >= BatchesPerWrite * batchBytes) break;
+            }
+        }
+
+        var isWritten = writer.TryWrite(_batch, caches: true);
+        bool wasFull;
+        lock (_gate)
+        {
+            (wasFull, _lacksRoom) = (IsFull, !isWritten);
+            for (var i = 0; isWritten && i < _batch.Count; i++) _sizeBytes -= _values.Dequeue().ValueLength;
+        }
+
+        _batch.Clear();
+        if (wasFull && !IsFull) Drained?.Invoke();
+        return isWritten ? size : 0;
+    }
+
+    /// <summary>Writes the values that are waiting now, as far as the disk has room.</summary>
+    public void WriteAll()
+    {
+        for (var left = SizeBytes; left > 0 && WriteNext() is > 0 and var written;) left -= written;
+    }
+}

@@ -1,0 +1,78 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>Where a value is on the disk, and what to expect there.</summary>
+internal readonly record struct ValueReference(ValueSource Source, long Location, int Length, uint Crc);
+
+/// <summary>Reads the values that are not in memory.</summary>
+internal abstract class ValueSource
+{
+    /// <summary>Fills <paramref name="into"/> with bytes that match the value's checksum. Any thread can call this.</summary>
+    /// <param name="value">The value.</param>
+    /// <param name="into">A buffer of the value's length.</param>
+    /// <param name="keeps">Whether to cache the value. A scan of the whole store would displace the values that are in use.</param>
+    /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
+    public abstract void Read(StoredValue value, Span<byte> into, bool keeps);
+}
+
+/// <summary>
+/// A value that begins in memory, and can move to a file and from one file to another. Its bytes never change. One thread moves it, and
+/// any thread can read it. This is a base class, because a separate object for each value would cost a quarter more memory.
+/// </summary>
+internal abstract class StoredValue
+{
+    /// <summary>The bytes, or the <see cref="ValueSource"/> that has them.</summary>
+    private volatile object _holder;
+    private long _location;
+    private uint _crc;
+
+    /// <summary>Copies the bytes, unless they fill a whole array. A part of an array would keep the rest in memory.</summary>
+    protected StoredValue(ReadOnlyMemory<byte> bytes)
+    {
+        _holder = MemoryMarshal.TryGetArray(bytes, out var part) && part.Array?.Length == bytes.Length ? part.Array : bytes.ToArray();
+        ValueLength = bytes.Length;
+    }
+
+    protected StoredValue(in ValueReference reference) =>
+        (_holder, _location, ValueLength, _crc) = (reference.Source, reference.Location, reference.Length, reference.Crc);
+
+    public int ValueLength { get; }
+
+    /// <summary>The bytes. Getting them can read the disk.</summary>
+    /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
+    public ReadOnlyMemory<byte> Value => Read(keeps: true);
+
+    /// <summary>The place on the disk, or null while the value is in memory.</summary>
+    public ValueReference? Reference => _holder is ValueSource source ? new(source, Volatile.Read(ref _location), ValueLength, _crc) : null;
+
+    /// <summary>The checksum of the bytes. Getting it never reads the disk.</summary>
+    public uint Crc => _holder is byte[] bytes ? Crc32C.Append(0, bytes) : _crc;
+
+    /// <inheritdoc cref="Value"/>
+    public ReadOnlyMemory<byte> Read(bool keeps)
+    {
+        var holder = _holder;
+        if (holder is not ValueSource source) return (byte[])holder;
+        var bytes = GC.AllocateUninitializedArray<byte>(ValueLength);
+        source.Read(this, bytes, keeps);
+        return bytes;
+    }
+
+    /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
+    public void CopyTo(Span<byte> into)
+    {
+        var holder = _holder;
+        if (holder is ValueSource source) source.Read(this, into, keeps: true);
+        else ((byte[])holder).CopyTo(into);
+    }
+
+    /// <summary>Points to a copy that has been written. The bytes in memory become garbage.</summary>
+    public void MoveTo(ValueSource source, long location)
+    {
+        _crc = Crc;
+        Volatile.Write(ref _location, location);
+        _holder = source;
+    }
+}

@@ -1,0 +1,66 @@
+using ActorQuorum.Platform.Threads;
+
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>Runs the reads of clients, so that none of them waits for the disk on a shared thread.</summary>
+/// <param name="store">Null if all values are in memory, or in the simulator. Reads then run on the caller's thread.</param>
+/// <param name="time">The node's clock.</param>
+/// <param name="timeout">How long a read waits for damaged values to be healed.</param>
+internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan timeout)
+{
+    private readonly ReaderThreads _threads = new();
+
+    public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero);
+
+    /// <summary>Runs a read at once if its values are cached, and otherwise again on another thread. It must change nothing.</summary>
+    /// <inheritdoc cref="RetryAsync"/>
+    public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken)
+    {
+        if (store is null) return new(read(state));
+        try
+        {
+            using (DiskReads.Forbid()) return new(read(state));
+        }
+        catch (ValueUnavailableException)
+        {
+            return new(RunOnThreadAsync(state, read, cancellationToken));
+        }
+    }
+
+    /// <summary>Repeats a read whenever a damaged value that it needs has been healed.</summary>
+    /// <exception cref="ValueUnavailableException">A value has been compacted, or no member can supply it.</exception>
+    /// <exception cref="QuorumException">A value was not healed in time.</exception>
+    public async Task<T> RetryAsync<T>(Func<Task<T>> read, CancellationToken cancellationToken)
+    {
+        var startedAt = time.GetTimestamp();
+        while (true)
+        {
+            try
+            {
+                return await read().ConfigureAwait(false);
+            }
+            catch (ValueUnavailableException e) when (store is not null && e is { Problem: ValueProblem.Damaged, Value: { } value })
+            {
+                var left = timeout - time.GetElapsedTime(startedAt);
+                if (left <= TimeSpan.Zero) throw TimedOut(e);
+                try
+                {
+                    // If the value is no longer waiting, it was healed or given up just now. Another read shows which.
+                    var healing = store.Damaged.Find(value) ?? Task.FromResult(true);
+                    if (!await healing.WaitAsync(left, time, cancellationToken).ConfigureAwait(false)) throw;
+                }
+                catch (TimeoutException)
+                {
+                    throw TimedOut(e);
+                }
+            }
+        }
+    }
+
+    private static QuorumException TimedOut(ValueUnavailableException damage) => new(
+        QuorumError.TimedOut,
+        "values on this member's disk are damaged, and it is getting them from the others; retry, or ask another member", damage);
+
+    private Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken) =>
+        RetryAsync(() => _threads.RunAsync(() => read(state), cancellationToken), cancellationToken);
+}

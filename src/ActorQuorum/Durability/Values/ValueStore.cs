@@ -1,0 +1,76 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>
+/// The values of a node that are too large to stay in memory (docs/values.md). The log remains the source of truth: a value must be
+/// durable here only before a snapshot refers to it. Any thread can read. Only the snapshots' disk thread writes.
+/// </summary>
+internal sealed class ValueStore : ValueSource, IDisposable
+{
+    private volatile StoredValue? _blocking;
+
+    public ValueStore(IFileSystem files, string directory, ValueStoreOptions options)
+    {
+        (Options, Files, Cache) = (options, new(files, directory), new(options.CacheBytes));
+        Writer = new(this, holdsFiles: false);
+        New = new(Writer, options.BatchBytes);
+    }
+
+    public ValueStoreOptions Options { get; }
+
+    public ValueFiles Files { get; }
+
+    public ValueCache Cache { get; }
+
+    public ValueWriter Writer { get; }
+
+    public NewValues New { get; }
+
+    public DamagedValues Damaged { get; } = new();
+
+    /// <summary>The damaged value without which the state machine cannot apply its next entry, or null.</summary>
+    public StoredValue? Blocking
+    {
+        get => _blocking;
+        set => _blocking = value;
+    }
+
+    public override void Read(StoredValue value, Span<byte> into, bool keeps)
+    {
+        while (true)
+        {
+            var (_, location, _, crc) = value.Reference!.Value;
+            if (TryReadCached(location, crc, into)) return;
+            if (DiskReads.AreForbidden) throw new ValueUnavailableException(ValueProblem.NotCached, value, "The value is not cached.");
+            if (Files.Read(location, crc, into) is not { } problem)
+            {
+                if (keeps) Cache.Add(location, into);
+                return;
+            }
+
+            // The value was moved during the read, and its old file may have been deleted.
+            if (value.Reference!.Value.Location != location) continue;
+            if (problem == ValueProblem.Damaged) _ = Damaged.Report(value);
+            throw Unavailable(problem, value, location);
+        }
+    }
+
+    /// <summary>Reads a value that a snapshot file refers to.</summary>
+    /// <exception cref="ValueUnavailableException">The value is damaged, or the node has stopped.</exception>
+    public void Read(long location, uint crc, Span<byte> into)
+    {
+        if (Files.Read(location, crc, into) is { } problem) throw Unavailable(problem, null, location);
+    }
+
+    public bool TryReadCached(long location, uint crc, Span<byte> into) => Cache.TryCopy(location, into) && Crc32C.Append(0, into) == crc;
+
+    public void Dispose() => Files.Dispose();
+
+    private ValueUnavailableException Unavailable(ValueProblem problem, StoredValue? value, long location)
+    {
+        if (problem == ValueProblem.Gone) return new(problem, value, "The value has been compacted, or its node has stopped.");
+        Damaged.Suspect(location);
+        return new(problem, value, $"A value is damaged: {Files.Describe(location)} does not have the expected bytes.");
+    }
+}

@@ -1,0 +1,102 @@
+using System.Buffers;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>Appends values to new files, and points the values to them. This class is not thread-safe.</summary>
+/// <param name="store">The store that reads the values afterwards.</param>
+/// <param name="holdsFiles">Whether full files stay <see cref="ValueFileState.Open"/> until <see cref="Release"/>.</param>
+internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
+{
+    /// <summary>A flush after this many bytes is short, so the log's flush does not wait long behind it.</summary>
+    private const int FlushBytes = 4 << 20;
+
+    /// <summary>Files grow with the store, to a 256th of its size, because each of them stays open.</summary>
+    private const int FilesPerStore = 256;
+    private const long MaxFileBytes = 1L << 30;
+
+    private readonly List<ValueFile> _held = [];
+    private ValueFile? _file;
+    private long _fileLimit;
+    private long _unflushedBytes;
+
+    /// <summary>Writes values that are in memory, or copies of stored ones. If the disk has no room, the values stay as they are.</summary>
+    public bool TryWrite(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch, bool caches = false)
+    {
+        var size = batch.Sum(item => item.Bytes.Length);
+        if (size == 0) return true;
+        if (store.Files.GetFreeBytes() - size < store.Options.ReserveBytes || Append(batch, size) is not { } location) return false;
+        foreach (var (value, bytes) in batch)
+        {
+            if (caches) store.Cache.Add(location, bytes.Span);
+            value.MoveTo(store, location);
+            location += bytes.Length;
+        }
+
+        _unflushedBytes += size;
+        if (_file!.SizeBytes >= _fileLimit) Seal();
+        else if (_unflushedBytes >= FlushBytes) Flush();
+        return true;
+    }
+
+    /// <summary>Makes all written values durable. A failure must stop the node, even if the cause is a full disk.</summary>
+    public void Flush()
+    {
+        try
+        {
+            if (_unflushedBytes > 0) _file!.Handle!.Flush();
+            _unflushedBytes = 0;
+        }
+        catch (DiskFullException full)
+        {
+            throw new IOException(full.Message, full);
+        }
+    }
+
+    /// <summary>Flushes the current file, and ends it.</summary>
+    public void Seal()
+    {
+        Flush();
+        _file = null;
+        if (!holdsFiles) Release();
+    }
+
+    /// <summary>Lets the files be reclaimed. A view must reach all of their values that are still needed.</summary>
+    public void Release()
+    {
+        foreach (var file in _held) file.State = ValueFileState.Sealed;
+        _held.Clear();
+    }
+
+    private long? Append(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch, int size)
+    {
+        var buffer = ArrayPool<byte>.Shared.Rent(size);
+        try
+        {
+            var filled = 0;
+            foreach (var (_, bytes) in batch)
+            {
+                bytes.CopyTo(buffer.AsMemory(filled));
+                filled += bytes.Length;
+            }
+
+            if (_file is null)
+            {
+                _fileLimit = Math.Min(Math.Max(store.Options.FileBytes, store.Files.SizeBytes / FilesPerStore), MaxFileBytes);
+                _held.Add(_file = store.Files.Create());
+            }
+
+            var location = ValueFiles.ToLocation(_file.Number, _file.SizeBytes);
+            _file.Handle!.Append(buffer.AsSpan(0, size));
+            return location;
+        }
+        catch (DiskFullException)
+        {
+            return null;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+namespace ActorQuorum.Platform.Files;
+
+/// <summary>A file in memory that forgets its beginning. It lets a reader pull bytes from code that writes a file.</summary>
+internal sealed class FileWindow : IFile
+{
+    private byte[] _bytes = [];
+
+    /// <summary>The first offset that can be read.</summary>
+    public long Start { get; private set; }
+
+    /// <summary>An append can drop the bytes before this offset.</summary>
+    public long KeepFrom { get; set; }
+
+    public long Length { get; private set; }
+
+    public void Append(ReadOnlySpan<byte> bytes)
+    {
+        if (Length - Start + bytes.Length > _bytes.Length)
+        {
+            var start = Math.Clamp(KeepFrom, Start, Length);
+            var kept = _bytes.AsSpan((int)(start - Start), (int)(Length - start));
+            if (2 * (kept.Length + bytes.Length) > _bytes.Length) _bytes = new byte[3 * (kept.Length + bytes.Length)];
+            kept.CopyTo(_bytes);
+            Start = start;
+        }
+
+        bytes.CopyTo(_bytes.AsSpan((int)(Length - Start)));
+        Length += bytes.Length;
+    }
+
+    public int Read(long offset, Span<byte> into)
+    {
+        var count = (int)Math.Clamp(Length - offset, 0, into.Length);
+        if (count > 0) _bytes.AsSpan((int)(offset - Start), count).CopyTo(into);
+        return count;
+    }
+
+    public void Preallocate(int bytes)
+    {
+    }
+
+    public void Trim()
+    {
+    }
+
+    public void Flush()
+    {
+    }
+
+    public void Dispose()
+    {
+    }
+}

@@ -1,0 +1,19 @@
+namespace ActorQuorum.Platform.Files;
+
+/// <summary>A file whose content is computed.</summary>
+internal abstract class ReadOnlyFile : IFile
+{
+    public abstract long Length { get; }
+
+    public abstract int Read(long offset, Span<byte> into);
+
+    public abstract void Dispose();
+
+    public void Append(ReadOnlySpan<byte> bytes) => throw new NotSupportedException();
+
+    public void Preallocate(int bytes) => throw new NotSupportedException();
+
+    public void Trim() => throw new NotSupportedException();
+
+    public void Flush() => throw new NotSupportedException();
+}

@@ -1,0 +1,26 @@
+using System.Collections.Immutable;
+
+namespace ActorQuorum.Remoting.Messages;
+
+/// <summary>A message that helps a member with damaged values. It is sent only to members that support feature level 5.</summary>
+internal abstract record ValueMessage : PeerMessage
+{
+    public const int MaxValues = 256;
+}
+
+/// <summary>The value that a key got at a revision, from an offset on.</summary>
+internal readonly record struct WantedValue(ReadOnlyMemory<byte> Key, long Revision, int Offset);
+
+/// <summary>Asks for values. Answered by <see cref="ValueReply"/>.</summary>
+internal sealed record ValueRequest(long Number, ImmutableArray<WantedValue> Values) : ValueMessage;
+
+/// <summary>The bytes of a wanted value, or their beginning. They are empty if the member cannot supply the value.</summary>
+/// <param name="Bytes">The bytes.</param>
+/// <param name="IsCompacted">Whether the member has applied that revision, and no longer has the value.</param>
+internal readonly record struct ValuePiece(ReadOnlyMemory<byte> Bytes, bool IsCompacted);
+
+/// <summary>Answers the first values of a <see cref="ValueRequest"/>, as many as fit into a message.</summary>
+internal sealed record ValueReply(long Number, ImmutableArray<ValuePiece> Pieces) : ValueMessage;
+
+/// <summary>Asks the leader for a snapshot that includes an entry, because the sender lacks a value that it needs to apply it.</summary>
+internal sealed record SnapshotWanted(long Index) : ValueMessage;

@@ -1,0 +1,24 @@
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>Decides how much history fits within a limit on memory or on the disk.</summary>
+/// <param name="LimitBytes">The limit.</param>
+/// <param name="SizeBytes">Everything that counts toward it.</param>
+/// <param name="KeyBytes">The part for the keys and all their versions.</param>
+/// <param name="LatestBytes">The part of that which a compaction cannot free.</param>
+internal readonly record struct Quota(long LimitBytes, long SizeBytes, long KeyBytes, long LatestBytes)
+{
+    /// <summary>A compaction must be able to free at least 1/32 of the quota, so that compactions stay infrequent.</summary>
+    private const int MinGainDivisor = 32;
+
+    public bool IsNear => SizeBytes > HighWaterBytes;
+
+    private long HighWaterBytes => LimitBytes - (LimitBytes / 4);
+
+    /// <summary>Returns the bytes of history that a compaction should keep, or null if none is needed or it would be useless.</summary>
+    public long? FindHistoryToKeep() =>
+        !IsNear || KeyBytes - LatestBytes < LimitBytes / MinGainDivisor ? null
+
+        // Puts are refused once the quota is reached, so in that case keep no history at all.
+        : SizeBytes >= LimitBytes ? 0
+        : Math.Max(0, HighWaterBytes - LatestBytes) / 2;
+}

@@ -1,0 +1,107 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Empties the value files that have the most garbage. A first scan of the index measures what is still used in each file, and a second
+/// one moves those values to a new file. So nothing has to be counted when a version is dropped or a state is replaced. A sealed file gets
+/// no new values, so a file that a scan finds unused stays unused. All steps run on the thread that writes values.
+/// </summary>
+/// <param name="values">The store.</param>
+/// <param name="mergesBelowBytes">Smaller files are emptied even if they have no garbage.</param>
+internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
+{
+    /// <summary>A file with more of its bytes in use is left alone. After a pass, garbage is at most a third of the used bytes.</summary>
+    private const double MaxUsedShare = 0.75;
+
+    /// <summary>The old files stay until the pass has ended, so it copies at most this part of the store, or four files.</summary>
+    private const int StoreDivisor = 8;
+    private const int MinFiles = 4;
+
+    private readonly Dictionary<int, long> _usedBytes = [];
+    private readonly List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> _batch = [];
+    private Dictionary<int, ValueFile>? _files;
+    private ValueScan _scan = new();
+    private bool _isMoving;
+
+    public bool IsFinished { get; private set; }
+
+    public int RetiredFiles { get; private set; }
+
+    public long RetiredBytes { get; private set; }
+
+    public long MovedBytes { get; private set; }
+
+    /// <summary>Takes the next step, and returns its cost in bytes.</summary>
+    /// <param name="getIndex">Returns the published index. It must be read after the files were chosen.</param>
+    /// <param name="budgetBytes">The cost at which the step ends.</param>
+    public long Advance(Func<KeyIndexRoot> getIndex, long budgetBytes)
+    {
+        if (_files is null)
+        {
+            values.Writer.Seal();
+            _files = values.Files.All.Where(file => file.State == ValueFileState.Sealed).ToDictionary(file => file.Number);
+        }
+
+        var spentBytes = _scan.Advance(getIndex(), budgetBytes, _isMoving ? Collect : Measure);
+        if (values.Writer.TryWrite(_batch)) MovedBytes += _batch.Sum(item => item.Bytes.Length);
+        else _files.Clear();
+        _batch.Clear();
+        if (_scan.IsFinished && _isMoving) Retire([.. _files.Values]);
+        else if (_scan.IsFinished) Choose();
+        IsFinished = _files.Count == 0;
+        return spentBytes;
+    }
+
+    private long Measure(KeyVersion version, ValueReference value)
+    {
+        var number = ValueFiles.GetNumber(value.Location);
+        _usedBytes[number] = _usedBytes.GetValueOrDefault(number) + value.Length;
+        return 0;
+    }
+
+    private void Choose()
+    {
+        Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
+        var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
+        var roomBytes = Math.Min(limit, (values.Files.GetFreeBytes() - values.Options.ReserveBytes) / 2);
+        foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
+        {
+            var isWanted = GetUsedShare(file) <= MaxUsedShare || file.SizeBytes < mergesBelowBytes;
+            if (isWanted && _usedBytes[file.Number] <= roomBytes) roomBytes -= _usedBytes[file.Number];
+            else _files.Remove(file.Number);
+        }
+
+        (_scan, _isMoving) = (new(), true);
+    }
+
+    private double GetUsedShare(ValueFile file) => (double)_usedBytes[file.Number] / Math.Max(1, file.SizeBytes);
+
+    private long Collect(KeyVersion version, ValueReference value)
+    {
+        var number = ValueFiles.GetNumber(value.Location);
+        if (!_files!.ContainsKey(number)) return 0;
+        try
+        {
+            _batch.Add((version, version.Read(keeps: false)));
+        }
+        catch (ValueUnavailableException)
+        {
+            // Reading has reported the damage. The file stays until the value is healed.
+            _files.Remove(number);
+        }
+
+        return value.Length;
+    }
+
+    private void Retire(List<ValueFile> files)
+    {
+        foreach (var file in files)
+        {
+            file.State = ValueFileState.Retired;
+            (RetiredFiles, RetiredBytes) = (RetiredFiles + 1, RetiredBytes + file.SizeBytes);
+            _files!.Remove(file.Number);
+        }
+    }
+}

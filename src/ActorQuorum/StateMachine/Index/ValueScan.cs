@@ -1,0 +1,37 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Visits the values on the disk in steps, in key order. Each step can use a newer index, so that a slow scan keeps no old view in
+/// memory. The scan visits every version that exists when it begins and that is not compacted in the meantime.
+/// </summary>
+internal sealed class ValueScan
+{
+    /// <summary>What a version counts toward a budget even if its value is not read.</summary>
+    private const int VersionBytes = 32;
+
+    private byte[] _nextKey = [];
+    private KeyVersion? _nextVersion;
+
+    public bool IsFinished { get; private set; }
+
+    /// <summary>Continues until a budget is spent, and returns the bytes spent. The visitor returns how many bytes it has read.</summary>
+    public long Advance(KeyIndexRoot index, long budgetBytes, Func<KeyVersion, ValueReference, long> visit)
+    {
+        using var slots = index.All(_nextKey).GetEnumerator();
+        var (spent, version, key) = (0L, _nextVersion, (byte[]?)null);
+        for (; spent < budgetBytes; version = version.Older)
+        {
+            IsFinished = version is null && !slots.MoveNext();
+            if (IsFinished) break;
+            if (version is null) (key, version) = slots.Current;
+            spent += VersionBytes + (version.Reference is { } reference ? visit(version, reference) : 0);
+        }
+
+        _nextVersion = version;
+        if (key is not null) _nextKey = [.. key, 0];
+        return spent;
+    }
+}

@@ -1,0 +1,50 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine.Transactions;
+
+internal readonly record struct WriteOutcome(Refusal? Refusal, EncodedAnswer Answer = default, bool HasChanged = false);
+
+/// <summary>Everything that a write needs from the store besides the index, so that any thread can apply it.</summary>
+internal readonly record struct PreparedWrite(long Revision, long Compacted, RevisionGaps Gaps, long AnswerLimitBytes, MemoryBudget? Memory)
+{
+    /// <summary>Applies a put, a delete or a txn. The request must be well-formed.</summary>
+    /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
+    public WriteOutcome Apply(KeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
+    {
+        if (kind == CommandKind.Put && PutFields.Read(request, out var put) is null) return Apply(index, put);
+        if (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null) return Apply(index, txn);
+        DeleteRangeFields.Read(request, out var delete);
+        return KeyValueEdits.DeleteRange(index, delete, Revision + 1, AnswerLimitBytes, Memory, out var deleted) is { } answer
+            ? new(null, answer, HasChanged: deleted > 0)
+            : new(Refusal.AnswerTooLarge);
+    }
+
+    public WriteOutcome Apply(KeyIndex index, in PutFields put) =>
+        put.Lease != 0 && index.Leases.Find(put.Lease) is null ? new(Refusal.NoSuchLease)
+        : KeyValueEdits.Put(index, put, Revision + 1, Memory) is { } answer ? new(null, answer, HasChanged: true)
+        : new(Refusal.NoSuchKey);
+
+    public WriteOutcome Apply(KeyIndex index, TxnFields txn)
+    {
+        if (TxnPath.Choose(txn, index.Current, Revision, Compacted, Gaps, out var path) is { } refusal) return new(refusal);
+
+        // A txn that can fail after a write needs a frozen root to roll back to. Other txns edit the index in place.
+        KeyIndexRoot? before = path.MayFail ? index.Freeze() : null;
+        using var run = new TxnRun(index, Revision, AnswerLimitBytes, Memory);
+        TxnAnswer? answer = null;
+        try
+        {
+            answer = run.Execute(txn, path);
+            return answer is null ? new(run.Refusal) : new(null, answer.Encode(Memory), run.HasChanged);
+        }
+        finally
+        {
+            if (answer is null && before is { } root) index.Revert(root);
+        }
+    }
+}
