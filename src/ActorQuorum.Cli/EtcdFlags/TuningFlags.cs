@@ -8,8 +8,7 @@ namespace ActorQuorum.Cli.EtcdFlags;
 /// <summary>Translates the flags for timeouts, limits, compaction and logs.</summary>
 internal sealed class TuningFlags(Translation to)
 {
-    // The default of storage.quota is this part of the process's memory.
-    private const int QuotaDivisor = 4;
+    private const long MaxDiskQuotaBytes = 16L << 40;
 
     private readonly FlagSet _flags = to.Flags;
 
@@ -32,8 +31,8 @@ internal sealed class TuningFlags(Translation to)
     {
         if (_flags["quota-backend-bytes"] is { Text: not ['0' or '-', ..] } quota)
         {
-            if (quota.Number <= GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / QuotaDivisor) to.Set("storage.quota", quota.Number, quota);
-            else _flags.Ignore(quota, "the data is kept in memory, and may take a quarter of it. ACTORQUORUM__STORAGE__QUOTA changes that");
+            if (quota.Number <= MaxDiskQuotaBytes) to.Set("storage.disk-quota", quota.Number, quota);
+            else _flags.Ignore(quota, "a quota can be at most 16 TiB, so the disk is the limit");
         }
 
         if (_flags["max-request-bytes"] is { } request)

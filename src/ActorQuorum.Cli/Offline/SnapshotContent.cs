@@ -1,3 +1,4 @@
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
@@ -7,17 +8,31 @@ namespace ActorQuorum.Cli.Offline;
 /// <summary>A summary of a verified snapshot file. The hash is SHA-256 in hexadecimal.</summary>
 internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long Keys, long SizeBytes, string Hash)
 {
+    /// <summary>The directory of the value files. Null if the file contains all its values.</summary>
+    public string? ValueDirectory { get; private init; }
+
     /// <exception cref="SnapshotDamagedException">The snapshot is damaged.</exception>
+    /// <exception cref="SnapshotRefusedException">The snapshot refers to value files that are missing or damaged.</exception>
     public static SnapshotContent ReadAndVerify(string path)
     {
         var file = LocalFile.OpenRead(path);
         var sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: true);
+        if (reader.Header.HasReferences) return ReadWithValueFiles(path, sizeBytes);
         var state = KeyValueRestore.ReadHead(reader);
         reader.Skip();
         reader.Finish();
         var hash = new byte[SnapshotFormat.HashBytes];
         file.Read(sizeBytes - hash.Length, hash);
         return new(reader.Header, state.Revision, state.Live, sizeBytes, Convert.ToHexStringLower(hash));
+    }
+
+    private static SnapshotContent ReadWithValueFiles(string path, long sizeBytes)
+    {
+        using var backup = BackupFile.Read(new LocalFileSystem(), LocalFile.OpenRead(path), path, inlineBytes: 0);
+        return new(backup.Header, backup.Store.Revision, backup.Store.View.Index.Live, sizeBytes, Convert.ToHexStringLower(backup.Hash))
+        {
+            ValueDirectory = backup.ValueDirectory,
+        };
     }
 }

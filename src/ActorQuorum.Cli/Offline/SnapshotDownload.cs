@@ -11,15 +11,14 @@ namespace ActorQuorum.Cli.Offline;
 internal static class SnapshotDownload
 {
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public static async Task SaveAsync(IReadOnlyList<Endpoint> endpoints, string path, CancellationToken cancellationToken)
+    public static async Task<SnapshotSummary> SaveAsync(IReadOnlyList<Endpoint> endpoints, string path, CancellationToken cancellationToken)
     {
         var reasons = new List<string>();
         foreach (var endpoint in endpoints)
         {
             try
             {
-                await SaveAsync(endpoint, path, cancellationToken);
-                return;
+                return await SaveAsync(endpoint, path, cancellationToken);
             }
             catch (CallFailedException e)
             {
@@ -30,7 +29,7 @@ internal static class SnapshotDownload
         throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {string.Join("; ", reasons)}.");
     }
 
-    private static async Task SaveAsync(Endpoint endpoint, string path, CancellationToken cancellationToken)
+    private static async Task<SnapshotSummary> SaveAsync(Endpoint endpoint, string path, CancellationToken cancellationToken)
     {
         var part = path + ".part";
         try
@@ -49,9 +48,10 @@ internal static class SnapshotDownload
                 PlatformCalls.FlushData(file.SafeFileHandle, part);
             }
 
-            _ = SnapshotSummary.ReadAndVerify(part);
+            var summary = SnapshotSummary.ReadAndVerify(part);
             File.Move(part, path);
             PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+            return summary;
         }
         finally
         {

@@ -14,17 +14,22 @@ internal sealed class SnapshotSummary
     private readonly Field[] _fields;
     private readonly IReadOnlyList<string> _warnings = [];
 
-    private SnapshotSummary(SnapshotContent content) => _fields =
-    [
-        new("index", content.Head.Index),
-        new("term", content.Head.Term),
-        new("revision", content.Revision),
-        new("keys", content.Keys, "totalKey"),
-        new("size", content.SizeBytes, "totalSize"),
-        new("hash", content.Hash),
-        new("cluster", content.Head.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
-        new("created", content.Head.Created),
-    ];
+    private SnapshotSummary(SnapshotContent content)
+    {
+        if (content.ValueDirectory is { } values)
+            _warnings = [$"This file is not a complete backup, because its large values are in {values}. Use `aq snapshot save`."];
+        _fields =
+        [
+            new("index", content.Head.Index),
+            new("term", content.Head.Term),
+            new("revision", content.Revision),
+            new("keys", content.Keys, "totalKey"),
+            new("size", content.SizeBytes, "totalSize"),
+            new("hash", content.Hash),
+            new("cluster", content.Head.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
+            new("created", content.Head.Created),
+        ];
+    }
 
     private SnapshotSummary(EtcdSnapshot snapshot, long sizeBytes)
     {

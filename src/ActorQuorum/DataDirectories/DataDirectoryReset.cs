@@ -13,28 +13,61 @@ namespace ActorQuorum.DataDirectories;
 /// </summary>
 internal static class DataDirectoryReset
 {
+    private const int BatchBytes = 4 << 20;
+
     /// <summary>Starts an era with an empty log and no snapshot.</summary>
     public static void Begin(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes) =>
         Begin(files, root, identity, segmentSizeBytes, _ => { });
 
     /// <summary>
     /// Starts an era with the log in <paramref name="durable"/>. If that log follows a snapshot, the state of
-    /// <paramref name="machine"/> is written as the snapshot.
+    /// <paramref name="machine"/> is written as the snapshot, with all its values. <paramref name="source"/> supplies the commands that
+    /// are not loaded, and is closed before its files are deleted.
     /// </summary>
     public static void Begin(
         IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes,
-        KeyValueStore machine, DurableState durable, DateTimeOffset now)
+        KeyValueStore machine, DurableState durable, DateTimeOffset now, OfflineStorage? source = null)
     {
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
             if (durable.Snapshot.Index > 0)
                 WriteSnapshot(files, root, identity, machine, new SnapshotHeader(identity.ClusterId, 0, durable.Snapshot, now));
-            LogBase? logBase = durable.Base.Index > 0 ? durable.Base with { IsReset = true } : null;
-            log.Write([new PersistRequest(0, durable.State, 0, [.. durable.Entries], durable.LastIndex, 0, 0, []) { Base = logBase }]);
+            WriteLog(log, durable, source?.Load(durable.Entries) ?? durable.Entries);
+            source?.Dispose();
         });
     }
 
+    /// <summary>Deletes an incomplete era, to free its space. It ignores errors, because the first error is the one to report.</summary>
+    public static void Abandon(IFileSystem files, string root, int era)
+    {
+        try
+        {
+            EraDirectories.Delete(files, root, era);
+        }
+        catch (IOException)
+        {
+        }
+    }
+
     private static void Begin(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, Action<ILogStore> fill)
+    {
+        try
+        {
+            Prepare(files, root, identity, segmentSizeBytes, fill);
+        }
+        catch (IOException failure)
+        {
+            Abandon(files, root, identity.Era);
+            if (failure is not DiskFullException) throw;
+            throw new DataDirectoryException(
+                $"The disk is full: {root} has no room for the node's new files. Free some space, and try again. Nothing was changed.",
+                failure);
+        }
+
+        DataDirectory.BeginEra(files, root, identity);
+    }
+
+    private static void Prepare(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, Action<ILogStore> fill)
     {
         foreach (string directory in (string[])
             [DataDirectory.GetLogDirectory(root, identity.Era), DataDirectory.GetSnapshotDirectory(root, identity.Era)])
@@ -44,19 +77,32 @@ internal static class DataDirectoryReset
             files.FlushDirectory(directory);
         }
 
-        using (WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.GetLogDirectory(root, identity.Era), new()
+        using WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.GetLogDirectory(root, identity.Era), new()
         {
             ClusterId = identity.ClusterId,
             Member = identity.Member,
             Incarnation = identity.Incarnation,
             SegmentSizeBytes = segmentSizeBytes,
-        }, out _))
+        }, out _);
+        fill(log);
+        log.Close();
+    }
+
+    private static void WriteLog(ILogStore log, DurableState durable, IEnumerable<Entry> entries)
+    {
+        LogBase? logBase = durable.Base.Index > 0 ? durable.Base with { IsReset = true } : null;
+        var request = new PersistRequest(0, durable.State, 0, [], durable.LastIndex, 0, 0, []) { Base = logBase };
+        List<Entry> batch = [];
+        long sizeBytes = 0;
+        foreach (Entry entry in entries)
         {
-            fill(log);
-            log.Close();
+            batch.Add(entry);
+            if ((sizeBytes += entry.SizeBytes) < BatchBytes) continue;
+            log.Write([request with { Entries = [.. batch], LastIndex = entry.Index }]);
+            (request, batch, sizeBytes) = (request with { State = null, Base = null }, [], 0);
         }
 
-        DataDirectory.BeginEra(files, root, identity);
+        log.Write([request with { Entries = [.. batch] }]);
     }
 
     private static void WriteSnapshot(IFileSystem files, string root, IdentityFile identity, KeyValueStore machine, SnapshotHeader head)
@@ -66,7 +112,7 @@ internal static class DataDirectoryReset
         using (SnapshotWriter writer = snapshots.Begin(head))
         using (IStateCapture capture = machine.Capture())
         {
-            while (capture.WriteNext(writer, 4 << 20))
+            while (capture.WriteNext(writer, BatchBytes))
                 writer.Flush();
             writer.Complete();
             writer.Flush();

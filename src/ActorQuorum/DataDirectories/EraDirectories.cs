@@ -20,8 +20,8 @@ internal static class EraDirectories
     public static string GetValuePath(string root, int era) => Path.Combine(root, GetName(ValuesName, era));
 
     /// <summary>
-    /// Returns the names of all log and snapshot directories that contain data. An empty first segment in the first era does not count,
-    /// because a crash during the first start can leave it behind.
+    /// Returns the names of all directories that contain a log, snapshots or values. An empty first segment in the first era does not
+    /// count, because a crash during the first start can leave it behind.
     /// </summary>
     public static IReadOnlyList<string> FindData(IFileSystem files, string root)
     {
@@ -31,13 +31,31 @@ internal static class EraDirectories
             [
                 .. files.ListDirectories(root).Where(name =>
                     (IsEraDirectory(LogName, name) && HasLog(files, root, name))
-                    || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, root, name))),
+                    || (IsEraDirectory(SnapshotsName, name) && HasSnapshot(files, root, name))
+                    || (IsEraDirectory(ValuesName, name) && HasValues(files, Path.Combine(root, name)))),
             ];
         }
         catch (DirectoryNotFoundException)
         {
             return [];
         }
+    }
+
+    /// <summary>
+    /// Returns the directory with the value files of a snapshot, or null. It is in the snapshot's data directory, or next to the file.
+    /// </summary>
+    public static string? FindValues(IFileSystem files, string snapshotPath)
+    {
+        List<string> candidates = [];
+        foreach (var path in (ReadOnlySpan<string>)[snapshotPath, Path.GetFullPath(snapshotPath)])
+        {
+            var directory = Path.GetDirectoryName(path)!;
+            if (Path.GetFileName(directory) is var name && IsEraDirectory(SnapshotsName, name))
+                candidates.Add(Path.Combine(Path.GetDirectoryName(directory)!, ValuesName + name[SnapshotsName.Length..]));
+            candidates.Add(Path.Combine(directory, ValuesName));
+        }
+
+        return candidates.Find(directory => HasValues(files, directory));
     }
 
     /// <summary>
@@ -59,13 +77,15 @@ internal static class EraDirectories
     /// </summary>
     public static void DeleteOthers(IFileSystem files, string root, int era)
     {
-        foreach (var other in (ReadOnlySpan<int>)[era - 1, era + 1])
-        {
-            if (other < 0) continue;
-            DeleteFiles(files, GetLogPath(root, other));
-            DeleteFiles(files, GetSnapshotPath(root, other));
-            DeleteFiles(files, GetValuePath(root, other));
-        }
+        if (era > 0) Delete(files, root, era - 1);
+        Delete(files, root, era + 1);
+    }
+
+    public static void Delete(IFileSystem files, string root, int era)
+    {
+        DeleteFiles(files, GetLogPath(root, era));
+        DeleteFiles(files, GetSnapshotPath(root, era));
+        DeleteFiles(files, GetValuePath(root, era));
     }
 
     /// <summary>Deletes a node's files in a directory. An operator may keep others there, such as a backup in <c>snapshots</c>.</summary>
@@ -96,6 +116,9 @@ internal static class EraDirectories
 
     private static bool HasSnapshot(IFileSystem files, string root, string name) =>
         files.List(Path.Combine(root, name)).Any(file => SnapshotFiles.ParseIndex(file) is not null);
+
+    private static bool HasValues(IFileSystem files, string directory) =>
+        files.ListIfExists(directory).Any(file => ValueFiles.ParseNumber(file) is not null);
 
     private static string GetName(string name, int era) => era == 0 ? name : string.Create(CultureInfo.InvariantCulture, $"{name}-{era}");
 

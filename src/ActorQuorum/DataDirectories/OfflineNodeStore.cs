@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
@@ -19,14 +20,16 @@ internal sealed class OfflineNodeStore : IDisposable
     private readonly DataDirectory _directory;
     private readonly ClusterIdentity _configured;
     private readonly long _segmentSizeBytes;
-    private NodeStorage? _storage;
+    private readonly StorageOptions _options;
+    private OfflineStorage? _storage;
 
-    private OfflineNodeStore(IFileSystem files, DataDirectory directory, ClusterIdentity configured, long segmentSizeBytes)
+    private OfflineNodeStore(IFileSystem files, DataDirectory directory, ClusterIdentity configured, StorageOptions options)
     {
         _files = files;
         _directory = directory;
         _configured = configured;
-        _segmentSizeBytes = segmentSizeBytes;
+        _segmentSizeBytes = options.SegmentSizeBytes;
+        _options = options;
     }
 
     public IdentityFile Identity => _directory.Identity;
@@ -49,7 +52,7 @@ internal sealed class OfflineNodeStore : IDisposable
         // If a reset node crashes while joining another cluster, its join file and identity file can disagree. The next start fixes that.
         bool isJoinInterrupted = identity.IsReset && joined is not null && identity.MemberName == configured.Self.Name;
         if (isJoinInterrupted || (identity.Member == configured.Self.Id && identity.ConfiguredClusterId == configured.ClusterId))
-            return new OfflineNodeStore(files, directory, configured, options.Log.SegmentSizeBytes);
+            return new OfflineNodeStore(files, directory, configured, options.Log);
         directory.Dispose();
         throw new DataDirectoryException(
             $"The data directory {options.DataDirectory} belongs to member {identity.MemberName} ({identity.Member}) "
@@ -70,14 +73,12 @@ internal sealed class OfflineNodeStore : IDisposable
     /// <param name="newIncarnation">Returns a number greater than the previous incarnation.</param>
     public void Repair(Func<ulong> newIncarnation) => Clear(newIncarnation, Identity.ClusterId);
 
+    /// <summary>Loads the index and the list of entries. The result is valid until the next call of any method.</summary>
     public StoredState Read()
     {
-        var machine = new KeyValueStore();
         _storage?.Dispose();
-        _storage = NodeStorage.Open(
-            _files, _directory, new() { SegmentSizeBytes = _segmentSizeBytes, LogMemoryBytes = long.MaxValue }, machine, isOwner: false);
-        _storage.Log.Dispose();
-        return new StoredState(machine, _storage.Durable);
+        _storage = new OfflineStorage(_files, _directory, _options);
+        return new StoredState(_storage.Snapshot, _storage.Durable) { Source = _storage };
     }
 
     /// <summary>
@@ -86,7 +87,9 @@ internal sealed class OfflineNodeStore : IDisposable
     /// at <see cref="FreshNumbers"/>.
     /// </summary>
     /// <returns>The new identity.</returns>
-    /// <exception cref="DataDirectoryException">The directory has no entries.</exception>
+    /// <exception cref="DataDirectoryException">
+    /// The directory has no entries, a value is damaged, or the disk has no room for a copy of the data. Nothing was changed.
+    /// </exception>
     public IdentityFile MakeSolo(StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
     {
         if (stored.LastIndex == 0)
@@ -100,8 +103,18 @@ internal sealed class OfflineNodeStore : IDisposable
             IsReset = false,
         };
         ReadOnlyMemory<byte> skip = SkipCommand.Encode(new FreshNumbers(now).Revision);
-        MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip]);
-        return identity;
+        try
+        {
+            MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip]);
+            return identity;
+        }
+        catch (ValueUnavailableException failure)
+        {
+            throw new DataDirectoryException(
+                $"{failure.Message} {identity.MemberName} cannot continue alone without it. Let the node run with its cluster until the "
+                + "value is healed, choose another member, or restore a backup. Nothing was changed.",
+                failure);
+        }
     }
 
     private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
@@ -137,7 +150,7 @@ internal sealed class OfflineNodeStore : IDisposable
         Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
         IEnumerable<Entry> rest = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
         soloState = soloState with { Entries = [.. soloState.Entries, raise, .. rest] };
-        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now);
+        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source);
     }
 
     /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>
@@ -152,6 +165,9 @@ internal sealed class OfflineNodeStore : IDisposable
         public long LastTerm => Durable.LastTerm;
 
         public long Term => Durable.State.Term;
+
+        /// <summary>The files that have the commands and values which are not loaded. Null for a backup.</summary>
+        public OfflineStorage? Source { get; init; }
 
         /// <summary>When the backup was saved. Null for the state of a data directory.</summary>
         public DateTimeOffset? SavedAt { get; init; }

@@ -49,6 +49,7 @@ internal static class ResetDirectory
             Member = identity.Member,
             Incarnation = identity.Incarnation,
             SegmentSizeBytes = segmentSizeBytes,
+            MemoryBytes = 0,
         }, out var recovered);
         var isEmpty = recovered.Groups.Values.All(group => group is { LastIndex: 0, State.Proven: false });
         return isEmpty && files.ListIfExists(directory.SnapshotDirectory).All(name => SnapshotFiles.ParseIndex(name) is null);

@@ -13,12 +13,17 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>Creates a data directory from a snapshot. The whole snapshot is verified before anything is written.</summary>
+/// <summary>
+/// Creates a data directory from a snapshot. The whole snapshot is verified before anything is written. Large values are then copied
+/// from the file into the new snapshot, and the node moves them to value files at its first start.
+/// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="options">The node. Its directory must not have the data of a node or of etcd.</param>
 /// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
 internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Func<ulong> newIncarnation)
 {
+    private const int Era = 1;
+
     private readonly ClusterIdentity _configured = ClusterIdentity.Create(options);
 
     public RevisionChange Change { get; init; }
@@ -30,7 +35,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     public (SnapshotHeader Head, IdentityFile Identity) RestoreAlone(
         IFile snapshot, string path, Func<ulong> newClusterId, DateTimeOffset now)
     {
-        var (head, machine, _) = ReadAndVerify(snapshot, path);
+        using var backup = BackupFile.Read(files, snapshot, path, options.Log.InlineBytes);
+        var (head, machine) = (backup.Header, backup.Store);
         using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
         var stored = new OfflineNodeStore.StoredState(machine, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
@@ -46,7 +52,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// </summary>
     public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
     {
-        var (head, machine, hash) = ReadAndVerify(snapshot, path);
+        using var backup = BackupFile.Read(files, snapshot, path, options.Log.InlineBytes);
+        var (head, machine, hash) = (backup.Header, backup.Store, backup.Hash);
         machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
         return (head, WriteSeed(machine, head.Index, numbers.Term.ApplyTo(head.Term), numbers.Revision, hash, head.Created));
@@ -56,18 +63,18 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     public IdentityFile RestoreFounder(EtcdSnapshot snapshot) =>
         WriteSeed(snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
 
-    /// <summary>Reads a snapshot. Because it was copied from elsewhere, its hash is verified in addition to the checksums.</summary>
-    private static (SnapshotHeader Head, KeyValueStore Machine, byte[] Hash) ReadAndVerify(IFile file, string path)
+    /// <summary>Returns a warning if the restored node lacks the disk space for its first start, or null.</summary>
+    public string? FindSpaceWarning()
     {
-        var machine = new KeyValueStore();
-        using var reader = new SnapshotReader(file, path, withHash: true);
-        var restore = machine.BeginRestore();
-        restore.Read(reader);
-        reader.Finish();
-        restore.Install();
-        var hash = new byte[SnapshotFormat.HashBytes];
-        file.Read(file.Length - hash.Length, hash);
-        return (reader.Header, machine, hash);
+        var directory = DataDirectory.GetSnapshotDirectory(options.DataDirectory, Era);
+        using var snapshot = files.OpenRead(Path.Combine(directory, files.List(directory).Last(IsSnapshot)));
+        var (needed, free) = (snapshot.Length + options.Log.ReserveBytes, files.GetFreeBytes(options.DataDirectory));
+        return free >= needed
+            ? null
+            : $"The node copies its data at its first start, and needs about {needed} bytes of free disk space for that. "
+                + $"Only {free} bytes are free. Free some space first, or the node keeps its values in memory.";
+
+        static bool IsSnapshot(string name) => SnapshotFiles.ParseIndex(name) is not null;
     }
 
     private static DurableState After(SnapshotMetadata snapshot, HardState state) =>
@@ -100,19 +107,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         }
         catch (IOException)
         {
-            try
-            {
-                if (!files.List(root).Contains(IdentityFile.Name))
-                {
-                    EraDirectories.DeleteFiles(files, DataDirectory.GetLogDirectory(root, identity.Era));
-                    EraDirectories.DeleteFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era));
-                }
-            }
-            catch (IOException)
-            {
-                // The first error is the one to report.
-            }
-
+            if (!files.ListIfExists(root).Contains(IdentityFile.Name)) DataDirectoryReset.Abandon(files, root, identity.Era);
             throw;
         }
     }
@@ -120,6 +115,6 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     private IdentityFile CreateIdentity(ulong clusterId) =>
         new(clusterId, _configured.Self.Id, _configured.Self.Name, DataDirectory.NextNonZero(newIncarnation))
         {
-            Era = 1, ConfiguredClusterId = _configured.ClusterId,
+            Era = Era, ConfiguredClusterId = _configured.ClusterId,
         };
 }

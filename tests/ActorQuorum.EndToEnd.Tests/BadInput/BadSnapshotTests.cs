@@ -53,7 +53,7 @@ public sealed partial class BadSnapshotTests : IDisposable
     {
         var bytes = Write("newer.snap");
         var head = BinaryPrimitives.ReadInt32LittleEndian(bytes.AsSpan(12));
-        bytes[8] = 2;
+        bytes[8] = 99;
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(head - 4), Crc32C.Append(0, bytes.AsSpan(0, head - 4)));
         var file = Path.Combine(_folder.Path, "newer.snap");
         await File.WriteAllBytesAsync(file, bytes);

@@ -33,7 +33,7 @@ public sealed class EtcdFlagTests : IDisposable
     public void The_variables_of_a_Compose_file_describe_a_member()
     {
         var options = Load(
-            "-max-request-bytes 10485760 --quota-backend-bytes=16777216", "ETCD_NAME=Etcd-2", "ETCD_INITIAL_CLUSTER_TOKEN=t",
+            "-max-request-bytes 10485760 --quota-backend-bytes=17179869184", "ETCD_NAME=Etcd-2", "ETCD_INITIAL_CLUSTER_TOKEN=t",
             "ETCD_INITIAL_CLUSTER=Etcd-1=http://e1:2380,Etcd-2=http://e2:2380", "ETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380",
             "ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379", "ETCD_ADVERTISE_CLIENT_URLS=http://e2:2379",
             "ETCD_INITIAL_CLUSTER_STATE=existing", "ETCD_AUTO_COMPACTION_RETENTION=2", "ACTORQUORUM__ELECTION__TIMEOUT=2s");
@@ -44,7 +44,7 @@ public sealed class EtcdFlagTests : IDisposable
         options.Server.ListenAddresses.ShouldBe(["0.0.0.0:2379"]);
         options.Server.AllowedHosts.ShouldBe(["*"]);
         (options.Compaction.MaxAge, options.Election.Timeout).ShouldBe((TimeSpan.FromHours(2), TimeSpan.FromSeconds(2)));
-        (options.Limits.RequestSizeBytes, options.Log.QuotaBytes).ShouldBe((10 << 20, 16 << 20));
+        (options.Limits.RequestSizeBytes, options.Log.DiskQuotaBytes, options.Log.QuotaBytes).ShouldBe((10 << 20, 16L << 30, null));
     }
 
     [Fact]
@@ -85,7 +85,7 @@ public sealed class EtcdFlagTests : IDisposable
     [InlineData("--snapshot-count 5", "--snapshot-count")]
     [InlineData("--experimental-initial-corrupt-check", "--experimental-initial-corrupt-check")]
     [InlineData("--cert-file c", "--cert-file: the client URLs are http")]
-    [InlineData("--quota-backend-bytes 1099511627776", "--quota-backend-bytes")]
+    [InlineData("--quota-backend-bytes 109951162777600", "--quota-backend-bytes")]
     [InlineData("--advertise-client-urls http://a:1,http://b:1", "b:1 in --advertise-client-urls")]
     public void A_flag_without_effect_is_named(string flags, string name) =>
         Load(flags).Warnings.ShouldHaveSingleItem().ShouldStartWith($"ignores {name}");

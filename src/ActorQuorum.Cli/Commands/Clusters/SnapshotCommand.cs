@@ -42,15 +42,14 @@ internal static class SnapshotCommand
             if (File.Exists(path)) throw new CommandFailedException(ExitCode.Usage, $"{path} already exists. Choose a new file.");
             try
             {
-                await SnapshotDownload.SaveAsync(etcd.Endpoints, path, stop);
+                var summary = await SnapshotDownload.SaveAsync(etcd.Endpoints, path, stop);
+                summary.Print(client.Format(parsed), path);
+                return ExitCode.Ok;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 throw new CommandFailedException(ExitCode.Failed, e.Message, e);
             }
-
-            SnapshotSummary.ReadAndVerify(path).Print(client.Format(parsed), path);
-            return ExitCode.Ok;
         });
         return command;
     }

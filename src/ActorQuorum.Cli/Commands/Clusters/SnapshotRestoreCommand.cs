@@ -107,7 +107,7 @@ internal sealed class SnapshotRestoreCommand
         using var file = SnapshotSummary.Open(path);
         if (BoltHeader.IsPresent(file))
         {
-            var readOptions = new EtcdReadOptions(options.Log.QuotaBytes ?? StorageOptions.DefaultQuotaBytes)
+            var readOptions = EtcdReadOptions.For(options.Log) with
             {
                 SkipsHashCheck = parsed.GetValue(_skipHashCheck), KeepsHistory = !change.MarksCompacted,
             };
@@ -125,6 +125,7 @@ internal sealed class SnapshotRestoreCommand
             RestoreAlone(file, path, restore, options);
         }
 
+        if (restore.FindSpaceWarning() is { } warning) Warn(warning);
         if (_configuration.HasSource(parsed) && Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory))
             Console.WriteLine($"The configuration has another directory. Start the node with --set node.data-dir={options.DataDirectory}.");
         return ExitCode.Ok;

@@ -34,7 +34,7 @@ internal sealed class BoltFile
     private readonly string _path;
     private readonly BoltHeader _header;
     private readonly BitArray _visited;
-    private readonly Dictionary<string, (byte[] Value, long Offset)> _buckets = [];
+    private readonly Dictionary<string, (byte[] Value, long Offset, long ValueOffset)> _buckets = [];
     private readonly List<byte> _previousKey = [];
     private byte[] _node;
     private long _offset;
@@ -46,6 +46,9 @@ internal sealed class BoltFile
         _node = new byte[header.PageBytes];
         Walk(header.Root, depth: 1, AddBucket, hasBuckets: true);
     }
+
+    /// <summary>The offset in the file of the value that is being visited.</summary>
+    public long ValueOffset { get; private set; }
 
     public bool Has(string bucket) => _buckets.ContainsKey(bucket);
 
@@ -59,7 +62,7 @@ internal sealed class BoltFile
 
         // A small bucket has no root page. Its only leaf follows its header.
         if (BinaryPrimitives.ReadInt64LittleEndian(found.Value) is not 0 and var root) Walk(root, depth: 1, visit, hasBuckets: false);
-        else ReadLeaf(found.Value.AsSpan(BucketHeaderBytes), visit, hasBuckets: false);
+        else ReadLeaf(found.Value.AsSpan(BucketHeaderBytes), found.ValueOffset + BucketHeaderBytes, visit, hasBuckets: false);
     }
 
     /// <summary>Checks the pages of the buckets that were not read.</summary>
@@ -81,7 +84,7 @@ internal sealed class BoltFile
     {
         if (value.Length < BucketHeaderBytes) throw Damaged("the header of a bucket is incomplete");
         if (_buckets.Count == MaxBuckets) throw Damaged($"it has more than {MaxBuckets} buckets");
-        _buckets.Add(Encoding.Latin1.GetString(name), (value.ToArray(), _offset));
+        _buckets.Add(Encoding.Latin1.GetString(name), (value.ToArray(), _offset, ValueOffset));
     }
 
     private void Walk(long page, int depth, BoltVisitor visit, bool hasBuckets)
@@ -90,7 +93,7 @@ internal sealed class BoltFile
         var node = ReadNode(page);
         if (ReadFlags(node) != BranchFlag)
         {
-            ReadLeaf(node, visit, hasBuckets);
+            ReadLeaf(node, _offset, visit, hasBuckets);
             return;
         }
 
@@ -144,7 +147,7 @@ internal sealed class BoltFile
         return children;
     }
 
-    private void ReadLeaf(ReadOnlySpan<byte> node, BoltVisitor visit, bool hasBuckets)
+    private void ReadLeaf(ReadOnlySpan<byte> node, long offset, BoltVisitor visit, bool hasBuckets)
     {
         if (node.Length < PageHeaderBytes || ReadFlags(node) != LeafFlag) throw Damaged("a page is neither a branch nor a leaf");
         var count = ReadCount(node);
@@ -158,6 +161,7 @@ internal sealed class BoltFile
             if (key.SequenceCompareTo(CollectionsMarshal.AsSpan(_previousKey)) <= 0) throw Damaged("its entries are not in order");
             _previousKey.Clear();
             _previousKey.AddRange(key);
+            ValueOffset = offset + next - value.Length;
             visit(key, value);
         }
 

@@ -10,9 +10,10 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 /// compaction must be complete and consistent, so that a watch cannot miss a change.
 /// </summary>
 /// <param name="file">The database.</param>
+/// <param name="values">Reads the large values later.</param>
 /// <param name="compacted">The compacted revision.</param>
 /// <param name="options">The parts to keep in memory.</param>
-internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions options)
+internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted, EtcdReadOptions options)
 {
     /// <summary>The limit for revisions, indexes and terms. It leaves room for a skip below 2^53.</summary>
     public const long MaxNumber = 1L << 52;
@@ -20,7 +21,7 @@ internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions op
     private const int RevisionBytes = 17;
 
     private readonly Dictionary<byte[], KeyVersion> _newest = new(new KeyComparer());
-    private KeySizes _sizes;
+    private KeySizes _sizes = new() { MinDiskBytes = options.InlineBytes + 1 };
     private (long Main, long Sub) _last = (Math.Max(compacted, 1), -1);
 
     /// <summary>The current revision. A compaction can have removed all changes of that revision.</summary>
@@ -56,8 +57,11 @@ internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions op
         if (!(isTombstone ? IsValidDelete(pair, revision, older) : IsValidPut(pair, revision, older)))
             throw file.Damaged($"the change of revision {revision} does not match the history of its key");
 
-        var version = KeyVersion.Restored(
-            older?.Key ?? key, revision, pair.CreateRevision, pair.Version, options.KeepsValues ? pair.Value.Memory : default, pair.Lease);
+        key = older?.Key ?? key;
+        var bytes = options.KeepsValues ? pair.Value.Memory : default;
+        var version = bytes.Length > options.InlineBytes && values.Find(bytes.Span, value, file.ValueOffset) is { } reference
+            ? KeyVersion.Restored(key, revision, pair.CreateRevision, pair.Version, reference, pair.Lease)
+            : KeyVersion.Restored(key, revision, pair.CreateRevision, pair.Version, bytes, pair.Lease);
         _sizes = _sizes.With(version, older);
         if (older is not null) version.LinkOlder(older);
         if (revision <= compacted || !options.KeepsHistory)
@@ -67,13 +71,13 @@ internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions op
         }
 
         _newest[version.Key] = version;
-        if (_sizes.TotalBytes > options.QuotaBytes) throw file.Refused(options.DescribeExceededQuota());
+        if (options.FindExceededQuota(_sizes.TotalBytes, _sizes.DiskBytes) is { } problem) throw file.Refused(problem);
     }
 
     /// <param name="leases">The time to live and the remaining milliseconds of each lease, by its id.</param>
     public KeyIndex Build(IReadOnlyDictionary<long, (long TtlSeconds, long Remaining)> leases)
     {
-        var builder = new KeyIndexBuilder();
+        var builder = new KeyIndexBuilder(_sizes.MinDiskBytes);
         var keysByLease = leases.Keys.ToDictionary(id => id, _ => new List<byte[]>());
         var oldest = options.KeepsHistory ? compacted : Revision;
         var history = new List<KeyVersion>();
@@ -114,7 +118,9 @@ internal sealed class EtcdKeys(BoltFile file, long compacted, EtcdReadOptions op
     private KeyVersion Detach(KeyVersion version)
     {
         OrphanCount++;
-        var detached = KeyVersion.Restored(version.Key, version.ModRevision, version.CreateRevision, version.Version, version.Value, 0);
+        var detached = version.Reference is { } reference
+            ? KeyVersion.Restored(version.Key, version.ModRevision, version.CreateRevision, version.Version, reference, 0)
+            : KeyVersion.Restored(version.Key, version.ModRevision, version.CreateRevision, version.Version, version.Value, 0);
         if (version.Older is { } older) detached.LinkOlder(older);
         return detached;
     }

@@ -34,6 +34,7 @@ internal sealed class EtcdSnapshotReader
     private EtcdSnapshotReader(BoltFile file, EtcdReadOptions options, List<string> warnings) =>
         (_file, _options, _warnings) = (file, options, warnings);
 
+    /// <summary>Large values stay in the file, so it must stay open while the result is used.</summary>
     /// <exception cref="SnapshotDamagedException">The file is truncated or damaged.</exception>
     /// <exception cref="SnapshotRefusedException">The file has no hash, exceeds a limit, or has an unknown version.</exception>
     public static EtcdSnapshot Read(IFile file, string path, EtcdReadOptions options)
@@ -44,7 +45,7 @@ internal sealed class EtcdSnapshotReader
         var bolt = new BoltFile(file, path, header);
         try
         {
-            return new EtcdSnapshotReader(bolt, options, warnings).ReadBuckets(hash);
+            return new EtcdSnapshotReader(bolt, options, warnings).ReadBuckets(hash, new(file, path));
         }
         catch (InvalidProtocolBufferException)
         {
@@ -95,7 +96,7 @@ internal sealed class EtcdSnapshotReader
             ? new(version.Major, version.Minor)
             : null;
 
-    private EtcdSnapshot ReadBuckets(byte[] hash)
+    private EtcdSnapshot ReadBuckets(byte[] hash, BoltValues values)
     {
         _file.Read("meta", ReadMeta);
         if (_file.Has("cluster"))
@@ -107,14 +108,14 @@ internal sealed class EtcdSnapshotReader
         // All members must derive the same key. A token's signature also covers the user's salted hash, so the key alone cannot forge one.
         var users = new EtcdUsers(_file, _options.QuotaBytes);
         var auth = users.Read(HMACSHA256.HashData(hash, "token key"u8));
-        var keys = new EtcdKeys(_file, _compacted, _options);
+        var keys = new EtcdKeys(_file, values, _compacted, _options);
         _file.Read("key", keys.Add);
         _file.CheckRemaining();
 
         var store = new KeyValueStore();
         var index = keys.Build(_leases);
         store.ReplaceState(index, keys.Revision, index.History.Oldest, auth, AlarmSet.None, FeatureLevel.WriteSessions, new());
-        if (store.SizeBytes > _options.QuotaBytes) throw _file.Refused(_options.DescribeExceededQuota());
+        CheckQuotas(store.SizeBytes, index.Sizes.DiskBytes);
         if (_hasCorruptAlarm) _warnings.Add("etcd had raised the alarm CORRUPT. Check that this snapshot comes from a healthy member.");
         Warn(keys.OrphanCount, "Keys whose lease does not exist are kept without a lease");
         Warn(users.UnusablePasswordCount, "Users whose stored password is not a bcrypt hash cannot log in, as in etcd");
@@ -154,7 +155,12 @@ internal sealed class EtcdSnapshotReader
             throw _file.Damaged("a lease has a wrong id or time to live");
         var ttlSeconds = Math.Max(lease.TtlSeconds, LeaseTable.MinTtlSeconds);
         _leases.Add(lease.Id, (ttlSeconds, Math.Clamp(lease.RemainingSeconds, 0, ttlSeconds) * TimeSpan.MillisecondsPerSecond));
-        if ((long)_leases.Count * KeyValueStore.LeaseBytes > _options.QuotaBytes) throw _file.Refused(_options.DescribeExceededQuota());
+        CheckQuotas((long)_leases.Count * KeyValueStore.LeaseBytes, diskBytes: 0);
+    }
+
+    private void CheckQuotas(long memoryBytes, long diskBytes)
+    {
+        if (_options.FindExceededQuota(memoryBytes, diskBytes) is { } problem) throw _file.Refused(problem);
     }
 
     private void Warn(int count, string text)

@@ -1,0 +1,102 @@
+using System.Collections.Immutable;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.DataDirectories;
+
+/// <summary>
+/// The snapshot and the log of a stopped node. Large values and most commands stay in their files until they are copied. Unlike
+/// <see cref="NodeStorage"/>, it writes no value files, because the operator may only want to look.
+/// </summary>
+internal sealed class OfflineStorage : IDisposable
+{
+    private const int Group = 0;
+    private const int ReadBytes = 1 << 20;
+
+    private readonly List<IDisposable> _open = [];
+    private readonly SnapshotFiles _snapshots;
+    private readonly WriteAheadLog _log;
+    private readonly int _inlineBytes;
+
+    /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
+    public OfflineStorage(IFileSystem files, DataDirectory directory, StorageOptions options)
+    {
+        var identity = directory.Identity;
+        try
+        {
+            var values = Own(new ValueStore(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()));
+            (_snapshots, _inlineBytes) = (new(files, directory.SnapshotDirectory, identity.ClusterId, values), options.InlineBytes);
+            _log = Own(WriteAheadLog.Open(files, directory.LogDirectory, new()
+            {
+                ClusterId = identity.ClusterId,
+                Member = identity.Member,
+                Incarnation = identity.Incarnation,
+                SegmentSizeBytes = options.SegmentSizeBytes,
+                MemoryBytes = options.LogMemoryBytes,
+            }, out var recovered));
+            var snapshot = _snapshots.Restore(() => new InPlaceRestore(this, Snapshot.BeginRestore()), notes: []);
+            var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
+            Durable = LogSnapshotReconciler.Reconcile(group, snapshot, _snapshots, _log, notes: []);
+        }
+        catch
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>The state in the newest snapshot, or an empty store if there is no snapshot.</summary>
+    public KeyValueStore Snapshot { get; } = new();
+
+    /// <summary>The commands of a long log are not loaded: <see cref="Load"/> returns them.</summary>
+    public DurableState Durable { get; }
+
+    /// <summary>Returns the entries with their commands. It reads about a megabyte at a time.</summary>
+    public IEnumerable<Entry> Load(IEnumerable<Entry> entries)
+    {
+        ImmutableArray<Entry> read = [];
+        foreach (var entry in entries)
+        {
+            if (entry.UnloadedBytes > 0 && (read.IsEmpty || entry.Index > read[^1].Index))
+            {
+                read = _log.Read(Group, entry.Index, Durable.LastIndex, ReadBytes);
+                Invariant.Check(!read.IsEmpty, $"the recovered entry {entry.Index} is not in the log");
+            }
+
+            yield return entry.UnloadedBytes == 0 ? entry : read[(int)(entry.Index - read[0].Index)];
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var open in _open) open.Dispose();
+        _open.Clear();
+    }
+
+    private T Own<T>(T open)
+        where T : IDisposable
+    {
+        _open.Add(open);
+        return open;
+    }
+
+    /// <summary>The reader's own file is closed after the restore, so the values need a second handle.</summary>
+    private InPlaceReader ReadInPlace(SnapshotReader reader)
+    {
+        var path = _snapshots.GetPath(reader.Header.Index);
+        return new(reader, Own(_snapshots.Files.OpenRead(path)), path, _inlineBytes);
+    }
+
+    private sealed class InPlaceRestore(OfflineStorage storage, IStateRestore inner) : IStateRestore
+    {
+        public void Read(ISnapshotSource source) => inner.Read(source is SnapshotReader whole ? storage.ReadInPlace(whole) : source);
+
+        public void Install() => inner.Install();
+    }
+}
