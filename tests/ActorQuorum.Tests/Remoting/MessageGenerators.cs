@@ -72,7 +72,11 @@ internal static class MessageGenerators
         from transfer in Id from offset in Number from receipt in Gen.Elements(Enum.GetValues<SnapshotReceipt>()) from detail in Text
         select (PeerMessage)new SnapshotProgress(transfer, offset, receipt, detail),
         Gen.Constant((PeerMessage)Greeting.Instance),
-        Gen.Constant((PeerMessage)new SpaceShortage(Shortage.DiskQuota)),
+        from kind in Gen.Elements(Enum.GetValues<Shortage>()) select (PeerMessage)new SpaceShortage(kind),
+        from number in Number from values in WantedValues.ListOf() select (PeerMessage)new ValueRequest(number, [.. values]),
+        from number in Number from count in Gen.Choose(0, 3) from pieces in Pieces.ListOf(count)
+        select (PeerMessage)new ValueReply(number, [.. pieces]),
+        from index in Number select (PeerMessage)new SnapshotWanted(index),
         from number in Number from index in Number from revision in Number from compacted in Number from auth in Number
         select (PeerMessage)new DigestRequest(number, index, revision, compacted - 1, auth),
         from number in Number from hash in Number from isKnown in Gen.Elements(true, false)
@@ -82,6 +86,12 @@ internal static class MessageGenerators
         from number in Number from names in Names select (PeerMessage)new ProcessorsReply(number, names),
         from number in Number select (PeerMessage)new SummaryRequest(number),
         from number in Number from summary in Summaries select (PeerMessage)new SummaryReply(number, summary));
+
+    private static Gen<WantedValue> WantedValues =>
+        from key in Gen.Elements<byte[]>([0], [1, 2, 255]) from revision in Number from offset in Gen.Elements(0, 1, int.MaxValue)
+        select new WantedValue(key, revision, offset);
+
+    private static Gen<ValuePiece> Pieces => from bytes in Payload from isCompacted in Flag select new ValuePiece(bytes, isCompacted);
 
     private static Gen<NodeSummary> Summaries =>
         from version in Gen.Elements("", "0.1.0", new string('x', NodeSummary.MaxVersionLength))

@@ -24,6 +24,9 @@ internal static class MessageText
         RequestBatch m => string.Join('\n', [.. m.Forwards.Select(Format), "", .. m.Replies.Select(Format)]),
         SnapshotChunk m => $"{m with { Bytes = default }} {Convert.ToHexString(m.Bytes.Span)}",
         SnapshotProgress m => $"{m} {m.Detail is null}",
+        ValueRequest m =>
+            $"{m.Number} asks {string.Join(' ', m.Values.Select(v => $"{Convert.ToHexString(v.Key.Span)}/{v.Revision}/{v.Offset}"))}",
+        ValueReply m => $"{m.Number} has {string.Join(' ', m.Pieces.Select(p => $"{Convert.ToHexString(p.Bytes.Span)}/{p.IsCompacted}"))}",
         ProcessorsReply m => $"{m with { Names = [] }} {string.Join(' ', m.Names)}",
         SummaryReply(var number, var s) =>
             $"{number} {s with { WriteDurations = [], FlushDurations = [], Elections = [] }} {string.Join(' ', s.WriteDurations)} "

@@ -1,0 +1,62 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Tests.Values;
+
+/// <summary>Counts the bytes that are read from and written to value files.</summary>
+internal sealed class CountingFiles(IFileSystem inner) : IFileSystem
+{
+    public long ReadBytes { get; private set; }
+
+    public long WrittenBytes { get; private set; }
+
+    /// <summary>Called on the reading thread before each read of a value file.</summary>
+    public Action? BeforeRead { get; set; }
+
+    public void CreateDirectory(string directory) => inner.CreateDirectory(directory);
+
+    public IReadOnlyList<string> List(string directory) => inner.List(directory);
+
+    public IReadOnlyList<string> ListDirectories(string directory) => inner.ListDirectories(directory);
+
+    public IFile Open(string path, bool create) => Wrap(path, inner.Open(path, create));
+
+    public IFile OpenRead(string path) => Wrap(path, inner.OpenRead(path));
+
+    public void Rename(string from, string to) => inner.Rename(from, to);
+
+    public void Delete(string path) => inner.Delete(path);
+
+    public void FlushDirectory(string directory) => inner.FlushDirectory(directory);
+
+    public long GetFreeBytes(string directory) => inner.GetFreeBytes(directory);
+
+    public IDisposable? TryLock(string path) => inner.TryLock(path);
+
+    private IFile Wrap(string path, IFile file) => path.EndsWith(".val", StringComparison.Ordinal) ? new CountingFile(this, file) : file;
+
+    private sealed class CountingFile(CountingFiles owner, IFile file) : IFile
+    {
+        public long Length => file.Length;
+
+        public void Append(ReadOnlySpan<byte> bytes)
+        {
+            owner.WrittenBytes += bytes.Length;
+            file.Append(bytes);
+        }
+
+        public int Read(long offset, Span<byte> into)
+        {
+            owner.BeforeRead?.Invoke();
+            owner.ReadBytes += into.Length;
+            return file.Read(offset, into);
+        }
+
+        public void Preallocate(int bytes) => file.Preallocate(bytes);
+
+        public void Trim() => file.Trim();
+
+        public void Flush() => file.Flush();
+
+        public void Dispose() => file.Dispose();
+    }
+}

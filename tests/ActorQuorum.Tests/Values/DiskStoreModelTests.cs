@@ -1,0 +1,193 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.StateMachine;
+using ActorQuorum.Tests.StateMachine.Transactions;
+using FsCheck;
+using FsCheck.Fluent;
+using Google.Protobuf;
+
+namespace ActorQuorum.Tests.Values;
+
+/// <summary>A store with its values on the disk behaves exactly like a store in memory.</summary>
+public sealed class DiskStoreModelTests
+{
+    private const long Lease = 7;
+
+    private static readonly ProcessorSet s_processors = new([KeyValuePair.Create<string, ProcessorHandler>("copy", Copy)]);
+    private static readonly Gen<bool> s_coin = Gen.Elements(true, false);
+    private static readonly Gen<ByteString> s_key = Keys.Few.Select(ByteString.CopyFrom);
+
+    private static readonly Gen<PutRequest> s_put =
+        from key in s_key
+        from name in Gen.Choose(0, 1_000_000)
+        from length in Gen.Elements(1, 20, 100, 100, 700, MemoryBudget.SmallBytes + 1)
+        from keepsValue in Gen.Elements(false, false, false, true)
+        from wantsPrevious in s_coin
+        from lease in Gen.Elements(0, 0, 0, Lease)
+        select new PutRequest
+        {
+            Key = key, Value = Txns.Bytes(keepsValue ? "" : ValueRig.Text($"{name}", length)), IgnoreValue = keepsValue,
+            PrevKv = wantsPrevious, Lease = lease,
+        };
+
+    private static readonly Gen<DeleteRangeRequest> s_delete =
+        from key in s_key
+        from end in Keys.RangeEnd
+        from wantsPrevious in s_coin
+        select new DeleteRangeRequest { Key = key, RangeEnd = ByteString.CopyFrom(end), PrevKv = wantsPrevious };
+
+    private static readonly Gen<Step> s_step = Gen.Frequency(
+        (30, s_put.Select(put => Write(CommandKind.Put, put))),
+        (3, s_delete.Select(delete => Write(CommandKind.DeleteRange, delete))),
+        (25, TxnScripts.Txn.Select(txn => Write(CommandKind.Txn, txn))),
+        (2, Gen.Constant(Write(CommandKind.LeaseGrant, new LeaseGrantRequest { ID = Lease, TTL = 60 }))),
+        (1, Gen.Constant(Write(CommandKind.LeaseRevoke, new LeaseRevokeRequest { ID = Lease }))),
+        (4, Keys.Few.Select(key => new Step($"copy {Convert.ToHexString(key)}", pair => pair.Process(key)))),
+        (25, Ranges.Any.Select(range => new Step($"{range}", pair => pair.Query(range)))),
+        (3, Gen.Choose(0, 30).Select(kept => new Step($"keep {kept}", pair => pair.Compact(kept)))),
+        (3, Gen.Constant(new Step("watch", pair => pair.Watch()))),
+        (25, Gen.Constant(new Step("write", pair => pair.Disk.Values.New.WriteAll()))),
+        (2, Gen.Constant(new Step("reclaim", pair => pair.Reclaim()))),
+        (2, s_coin.Select(hasReferences => new Step($"restart {hasReferences}", pair => pair.Restart(hasReferences)))),
+        (1, Gen.Constant(new Step("install", pair => pair.Install()))));
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(4000, 0)]
+    [InlineData(4000, 64)]
+    public void Results_and_digests_are_the_same_as_in_memory(int cacheBytes, int inlineBytes)
+    {
+        var (forks, movedBytes) = (0, 0L);
+        Prop.ForAll(Gen.ArrayOf(s_step, 300).ToArbitrary(), script =>
+        {
+            var pair = new Pair(new(ValueRig.Options with { CacheBytes = cacheBytes, InlineBytes = inlineBytes }, s_processors));
+            foreach (var step in script) step.Run(pair);
+            pair.CheckState();
+            pair.CheckValuesAreWritten(inlineBytes);
+            pair.Disk.Memory.TakenBytes.ShouldBe(0);
+            pair.Disk.Values.Damaged.Count.ShouldBe(0);
+            (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
+        }).Check(Config.QuickThrowOnFailure.WithMaxTest(12));
+        Math.Min(forks, movedBytes).ShouldBeGreaterThan(20, "the scripts miss the cache and move values");
+    }
+
+    private static Step Write(CommandKind kind, IMessage request) =>
+        new($"{kind} of {request.CalculateSize()} bytes", pair => pair.Write(Command.Encode(kind, request)));
+
+    private static Bytes Copy(ProcessorTransaction store, Bytes key)
+    {
+        store.Put("copy", store.Get(key) ?? "missing");
+        return store.Range(StoreRange.From(key), limit: 3) is [.., var last] ? last.Value : default;
+    }
+
+    private sealed record Step(string Name, Action<Pair> Run)
+    {
+        public override string ToString() => Name;
+    }
+
+    private sealed class Pair
+    {
+        private readonly KeyValueStore _memory = new(processors: s_processors);
+
+        public Pair(ValueRig disk)
+        {
+            Disk = disk;
+            _memory.RaiseLevel(1, FeatureLevel.Current);
+        }
+
+        public ValueRig Disk { get; }
+
+        public long MovedBytes { get; private set; }
+
+        public void Write(ReadOnlyMemory<byte> command)
+        {
+            var before = Disk.BytesReadWhileApplying;
+            Apply(command);
+            Disk.BytesReadWhileApplying.ShouldBe(before, "only a processor may read the disk on the applying thread");
+        }
+
+        public void Process(byte[] key) => Apply(ProcessFields.Encode("copy", key));
+
+        public void Compact(int kept) => Write(StoredText.Compact(_memory.Revision - kept));
+
+        public void Query(RangeRequest range)
+        {
+            var query = Command.Encode(CommandKind.Range, range);
+            Format(Disk.Store.View.Query(query)).ShouldBe(Format(_memory.View.Query(query)));
+        }
+
+        public void Watch() => ReadChanges(Disk.Store).ShouldBe(ReadChanges(_memory));
+
+        public void Reclaim()
+        {
+            MovedBytes += Disk.Reclaim().MovedBytes;
+            CheckState();
+        }
+
+        public void Restart(bool hasReferences)
+        {
+            // A snapshot without references does not replace another one with the same index.
+            Write(StoredText.Put("restart", "now"));
+            Disk.TakeSnapshot(hasReferences);
+            Disk.Restart();
+            CheckState();
+        }
+
+        public void Install()
+        {
+            var restore = Disk.Store.BeginRestore(Disk.Store.View);
+            restore.Read(StateStream.Of(_memory));
+            restore.Install();
+            restore.Release();
+            CheckState();
+        }
+
+        public void CheckState()
+        {
+            Disk.Digest.ShouldBe(ContentDigest.Compute(_memory.View));
+            StateStream.Of(Disk.Store).Bytes.AsSpan().SequenceEqual(StateStream.Of(_memory).Bytes).ShouldBeTrue();
+        }
+
+        public void CheckValuesAreWritten(int inlineBytes)
+        {
+            Disk.Values.New.WriteAll();
+            var diskBytes = 0L;
+            foreach (var slot in Disk.Store.View.Index.All())
+            {
+                for (var version = slot.Newest; version is not null; version = version.Older)
+                {
+                    version.Reference.HasValue.ShouldBe(version.ValueLength > inlineBytes);
+                    diskBytes += version.Reference?.Length ?? 0;
+                }
+            }
+
+            Disk.UsedBytes.ShouldBe(diskBytes);
+        }
+
+        private static (int, string?, long, string) Format(CommandResult result) =>
+            (result.Code, result.Error, result.Revision, Convert.ToBase64String(result.Payload.Span));
+
+        private static List<string> ReadChanges(KeyValueStore store)
+        {
+            using var watch = store.Watches.Open(new(Keys.Interval([0], [0])), Math.Max(1, store.Compacted + 1), static () => { });
+            List<KeyVersion> changes = [];
+            watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
+            return changes.ConvertAll(change => $"{Describe(change)} after {Describe(watch.GetPrevious(change))}");
+
+            static string Describe(KeyVersion? version) => version is null
+                ? "nothing"
+                : $"{Convert.ToHexString(version.Key)}@{version.ModRevision}={Convert.ToBase64String(version.Value.Span)}";
+        }
+
+        private void Apply(ReadOnlyMemory<byte> command) =>
+            Format(Disk.Apply(command)!).ShouldBe(Format(_memory.Apply(Disk.Index, command)));
+    }
+}

@@ -1,0 +1,83 @@
+using System.Buffers.Binary;
+using ActorQuorum.Durability.Values;
+
+namespace ActorQuorum.Tests.Values;
+
+public sealed class ValueCacheTests
+{
+    private const int SizeBytes = 256 << 10;
+
+    private readonly ValueCache _cache = new(SizeBytes);
+    private readonly List<int> _lengths = [];
+
+    [Fact]
+    public void A_location_returns_its_own_bytes_or_nothing()
+    {
+        var hits = 0;
+        for (var i = 1; i <= 5000; i++)
+        {
+            Add(65 + (i * 7919 % 3000));
+            hits += Has(Math.Max(0, _lengths.Count - 1 - (i * 31 % 400))) ? 1 : 0;
+        }
+
+        hits.ShouldBeInRange(500, 4500);
+    }
+
+    [Theory]
+    [InlineData(65, 65)]
+    [InlineData(4096, 65)]
+    [InlineData(65, 4096)]
+    public void The_values_and_their_entries_stay_within_the_size(int firstBytes, int laterBytes)
+    {
+        const int EntryBytes = 64;
+        foreach (var length in new[] { firstBytes, laterBytes })
+            for (var i = 0; i < 3 * SizeBytes / length; i++)
+                Add(length);
+
+        // Reading the newest values first displaces none that have been counted.
+        var heldBytes = Enumerable.Range(0, _lengths.Count).Reverse().Where(Has).Sum(location => _lengths[location] + EntryBytes);
+        heldBytes.ShouldBeInRange(SizeBytes / 3, SizeBytes + (SizeBytes / 16));
+    }
+
+    [Fact]
+    public void A_value_that_is_read_often_stays()
+    {
+        for (var i = 0; i < 2000; i++)
+        {
+            Add(1000);
+            Has(0).ShouldBeTrue();
+        }
+
+        Has(1).ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_value_of_more_than_a_sixteenth_is_not_cached()
+    {
+        Add(SizeBytes / 16);
+        Add((SizeBytes / 16) + 1);
+        (Has(0), Has(1)).ShouldBe((true, false));
+    }
+
+    private void Add(int length)
+    {
+        _lengths.Add(length);
+        _cache.Add(_lengths.Count - 1, GetBytes(_lengths.Count - 1));
+    }
+
+    private bool Has(int location)
+    {
+        var bytes = new byte[_lengths[location]];
+        if (!_cache.TryCopy(location, bytes)) return false;
+        bytes.AsSpan().SequenceEqual(GetBytes(location)).ShouldBeTrue($"location {location}");
+        return true;
+    }
+
+    private byte[] GetBytes(int location)
+    {
+        var bytes = new byte[_lengths[location]];
+        Array.Fill(bytes, (byte)location);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes, location);
+        return bytes;
+    }
+}

@@ -1,0 +1,85 @@
+using System.Text;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.Tests.Values;
+
+/// <summary>What a member asks for, accepts and supplies.</summary>
+public sealed class ValueExchangeTests
+{
+    private static readonly byte[] s_value = Encoding.UTF8.GetBytes(ValueRig.Text("a"));
+
+    private readonly ValueRig _rig = new();
+    private readonly ValueActorRig _actor;
+
+    public ValueExchangeTests()
+    {
+        _rig.Put("a", ValueRig.Text("a"));
+        _rig.Values.New.WriteAll();
+        _actor = new(_rig);
+    }
+
+    [Fact]
+    public void A_value_can_arrive_in_pieces()
+    {
+        var first = AskForDamagedValue();
+        _actor.Receive(new ValueReply(first.Number, [new(s_value.AsMemory(0, 300), IsCompacted: false)]));
+        var second = TakeSent<ValueRequest>();
+        second.Values.ShouldHaveSingleItem().Offset.ShouldBe(300);
+
+        _actor.Receive(new ValueReply(first.Number, [new(new byte[700], IsCompacted: false)]));
+        _actor.Receive(new ValueReply(second.Number, [new(s_value.AsMemory(300), IsCompacted: false)]));
+        _rig.Get("a").ShouldBe(ValueRig.Text("a"));
+        (_rig.Values.Damaged.Totals, _actor.WantsSnapshot).ShouldBe(((1, 1), true));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1000)]
+    [InlineData(1001)]
+    public void Wrong_bytes_are_rejected_and_the_value_is_asked_for_again_later(int length)
+    {
+        _actor.Receive(new ValueReply(AskForDamagedValue().Number, [new(new byte[length], IsCompacted: false)]));
+        _actor.Log.Errors.ShouldHaveSingleItem().ShouldContain("damaged value of key a, revision 2");
+        (_rig.FileBytes, _rig.Values.Damaged.Totals.Healed).ShouldBe((1000, 0));
+
+        _actor.Run(TimeSpan.FromSeconds(10.5));
+        TakeSent<ValueRequest>().Values.ShouldHaveSingleItem().Offset.ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_request_without_a_reply_is_repeated()
+    {
+        AskForDamagedValue();
+        _actor.Run(TimeSpan.FromSeconds(1.2));
+        TakeSent<ValueRequest>().Values.ShouldHaveSingleItem().Revision.ShouldBe(2);
+    }
+
+    [Fact]
+    public void A_member_supplies_only_intact_values_and_says_which_are_compacted()
+    {
+        _rig.Put("b", ValueRig.Text("old"));
+        _rig.Put("b", ValueRig.Text("b"));
+        _rig.Values.New.WriteAll();
+        _rig.Compact();
+        _rig.Damage("b");
+        _actor.Run(TimeSpan.Zero);
+
+        byte[] a = [(byte)'a'], b = [(byte)'b'];
+        _actor.Receive(new ValueRequest(9, [new(a, 2, 400), new(a, 2, 5000), new(b, 3, 0), new(b, 4, 0), new(b, 5, 0)]));
+        var pieces = _actor.Peers.Sent.OfType<ValueReply>().ShouldHaveSingleItem().Pieces;
+        pieces.Select(piece => (piece.Bytes.Length, piece.IsCompacted))
+            .ShouldBe([(600, false), (0, false), (0, true), (0, false), (0, false)]);
+        pieces[0].Bytes.ToArray().ShouldBe(s_value[400..]);
+    }
+
+    private ValueRequest AskForDamagedValue()
+    {
+        _rig.Damage("a");
+        Should.Throw<ValueUnavailableException>(() => _rig.Get("a"));
+        _actor.Run(TimeSpan.FromSeconds(0.1));
+        return TakeSent<ValueRequest>();
+    }
+
+    private T TakeSent<T>() => _actor.Peers.Take().ShouldHaveSingleItem().Message.ShouldBeOfType<T>();
+}
