@@ -1,6 +1,6 @@
 namespace ActorQuorum.Stores;
 
-/// <summary>Thrown when a watch needs changes that have been compacted.</summary>
+/// <summary>Thrown when a watch needs changes that have been compacted, or that are too large for the node's memory.</summary>
 /// <remarks>To recover, read the keys again and start a new watch at that read's revision + 1.</remarks>
 /// <param name="message">Which changes are missing.</param>
 /// <param name="compactedRevision">The oldest revision that can be read.</param>

@@ -61,6 +61,12 @@ internal static class StoreWatch
         {
             return failure.Problem == ValueProblem.Gone ? null : throw new QuorumException(QuorumError.Refused, Refusal.ValueLost.Error);
         }
+        catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
+        {
+            // Every reader recovers from a compaction by reading the keys again, which is the remedy here too.
+            var revision = changes[0].ModRevision;
+            throw new CompactedException($"cannot watch from revision {revision}: {tooLarge.Message}", revision + 1);
+        }
     }
 
     private static StoreChanges Load((List<KeyVersion> Changes, Watch Watch) revision) =>
