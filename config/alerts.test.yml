@@ -102,6 +102,25 @@ tests:
           - { labels: '{alertname="ActorQuorumDiskFull", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumStoreNearlyFull", instance="a"}', value: 1 }
 
+  - name: one store nears its disk quota, and another has none, but finds damage
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
+      - { series: 'actorquorum_store_size_bytes{job="actorquorum", instance="a"}', values: 80x15 95x15 }
+      - { series: 'actorquorum_disk_quota_bytes{job="actorquorum", instance="a"}', values: 100x30 }
+      - { series: 'actorquorum_store_size_bytes{job="actorquorum", instance="b"}', values: 95x30 }
+      - { series: 'actorquorum_disk_quota_bytes{job="actorquorum", instance="b"}', values: 0x30 }
+      - { series: 'actorquorum_values_damaged_total{job="actorquorum", instance="b"}', values: 0x20 3x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumDiskQuotaNearlyFull", instance="a"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumDamagedValues", instance="b"}', value: 1 }
+
   - name: one disk is slow
     interval: 1m
     input_series:

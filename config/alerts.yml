@@ -84,8 +84,23 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The store of {{ $labels.instance }} is above 90% of its quota."
+          summary: "The store of {{ $labels.instance }} is above 90% of its memory quota."
           description: Delete keys, or raise storage.quota or the memory limit.
+
+      - alert: ActorQuorumDiskQuotaNearlyFull
+        expr: actorquorum_store_size_bytes / (actorquorum_disk_quota_bytes > 0) > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The store of {{ $labels.instance }} is above 90% of its disk quota."
+          description: Delete keys, or raise storage.disk-quota.
+
+      - alert: ActorQuorumDamagedValues
+        expr: increase(actorquorum_values_damaged_total[1h]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged values on its disk."
+          description: The member copies them from the others. Check its disk, and its log for values that no member could supply.
 
       - alert: ActorQuorumSlowDisk
         expr: histogram_quantile(0.99, rate(actorquorum_log_fsync_duration_seconds_bucket[5m])) > 0.25

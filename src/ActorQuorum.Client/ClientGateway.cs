@@ -178,7 +178,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     {
         { Failure: CallFailure.NoQuorum } => QuorumError.NoLeader,
         { Message: "etcdserver: too many requests" } => QuorumError.Overloaded,
-        { Message: "etcdserver: mvcc: database space exceeded" } => QuorumError.NoSpace,
+        { Status.Detail: EtcdErrors.NoSpace } => QuorumError.NoSpace,
         { Message: "etcdserver: request is too large" } => QuorumError.TooLarge,
         { Message: RetriedWrites.NeedsUpgrade } => QuorumError.UpgradeNeeded,
         { Failure: CallFailure.Refused or CallFailure.WrongEndpoint } => QuorumError.Refused,

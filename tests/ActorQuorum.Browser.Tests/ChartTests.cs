@@ -67,7 +67,8 @@ public sealed class ChartTests(Browser browser)
             at_ms = $"{i * 10_000}",
             age_ms = $"{(360 - i) * 10_000}",
             requests_per_second = i == 200 ? (double?)null : i,
-            state_size_bytes = $"{i << 14}",
+            store_size_bytes = $"{i << 14}",
+            state_size_bytes = $"{i << 13}",
             keys = $"{i * 10}",
             leaderless = i is > 250 and <= 260,
             leader_changes = i is 261 or 300 ? 1 : 0,
@@ -83,7 +84,7 @@ public sealed class ChartTests(Browser browser)
         (await CountPiecesAsync("Keys", ".line")).ShouldBe(2);
         (await CountPiecesAsync("Requests per second", ".line.series-0")).ShouldBe(3);
         (await CountPiecesAsync("Keys", ".outage")).ShouldBe(10);
-        (await Plot(page, "Store size").GetAttributeAsync("aria-valuetext")).ShouldBe("5.6 MiB, highest 5.6 MiB");
+        (await Plot(page, "Store size").GetAttributeAsync("aria-valuetext"))!.ShouldStartWith("all: 5.6 MiB, memory: 2.8 MiB");
         await Chart(page, "Leader changes").GetByText("2 changes in total").WaitForAsync();
         await Chart(page, "Latency (p99)").GetByText("write: no data").WaitForAsync();
         (await page.EvaluateAsync<int>("document.documentElement.scrollWidth")).ShouldBeLessThanOrEqualTo(360);

@@ -3,6 +3,10 @@ namespace ActorQuorum.Etcd;
 /// <summary>The error messages that a client must recognize.</summary>
 internal static class EtcdErrors
 {
+    /// <summary>The trailer that explains one of etcd's fixed messages, in UTF-8.</summary>
+    public const string ReasonTrailer = "actorquorum-reason-bin";
+
+    public const string NoSpace = "etcdserver: mvcc: database space exceeded";
     public const string NoSuchLease = "etcdserver: requested lease not found";
     public const string NoUser = "etcdserver: user name is empty";
     public const string OldCredentials = "etcdserver: revision of auth store is old";

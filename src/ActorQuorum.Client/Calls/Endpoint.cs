@@ -1,5 +1,7 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Text;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 using Grpc.Net.Client;
 
@@ -143,6 +145,12 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
+    /// <summary>Returns the text of a status, followed by the reason if the node has sent one.</summary>
+    public static string GetMessage(RpcException e) =>
+        e.Status.Detail.Length == 0 ? $"gRPC status {e.StatusCode}"
+        : e.Trailers.GetValueBytes(EtcdErrors.ReasonTrailer) is { } reason ? $"{e.Status.Detail}: {Encoding.UTF8.GetString(reason)}"
+        : e.Status.Detail;
+
     public void Dispose() => _channel.Dispose();
 
     public CallFailedException TranslateException(RpcException e) => e.Status switch
@@ -154,15 +162,15 @@ internal sealed class Endpoint : IDisposable
         { StatusCode: StatusCode.Unavailable } status
             when NotTakenMessages.Contains(status.Detail) || status.Detail.StartsWith(TryAgainPrefix, StringComparison.Ordinal) =>
             CreateException(CallFailure.NotTaken, status.Detail, e),
-        { StatusCode: StatusCode.Unavailable } status => CreateException(CallFailure.Unavailable, GetMessage(status), e),
+        { StatusCode: StatusCode.Unavailable } => CreateException(CallFailure.Unavailable, GetMessage(e), e),
 
         // Grpc.Net.Client reports a response without a gRPC status as Cancelled.
-        { StatusCode: StatusCode.Cancelled } status => CreateException(CallFailure.AnswerLost, GetMessage(status), e),
+        { StatusCode: StatusCode.Cancelled } => CreateException(CallFailure.AnswerLost, GetMessage(e), e),
         { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(ActorQuorumPrefix, StringComparison.Ordinal) =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
         var status when UnknownOutcomePrefixes.Any(prefix => status.Detail.StartsWith(prefix, StringComparison.Ordinal)) =>
             CreateException(CallFailure.Unavailable, status.Detail, e),
-        var status => CreateException(CallFailure.Refused, GetMessage(status), e),
+        _ => CreateException(CallFailure.Refused, GetMessage(e), e),
     };
 
     /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>
@@ -181,8 +189,6 @@ internal sealed class Endpoint : IDisposable
         { HasCertificate: true } => $"it closed the connection. It may have rejected {_names.Certificate}: see the node's log",
         _ => $"it closed the connection. If it requires a client certificate, specify {_names.Certificate} and {_names.Key}",
     };
-
-    private static string GetMessage(Status status) => status.Detail.Length > 0 ? status.Detail : $"gRPC status {status.StatusCode}";
 
     /// <summary>Connects with its own timeout, so that a host that drops packets does not use up the time for all endpoints.</summary>
     private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)

@@ -79,7 +79,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (e is RpcException error) ThrowIfPermanent(endpoint, error);
-            return (null, e is RpcException { Status: { Detail.Length: > 0 } status } ? status.Detail : e.Message);
+            return (null, e is RpcException failure ? Endpoint.GetMessage(failure) : e.Message);
         }
     }
 
@@ -88,6 +88,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     {
         if (endpoint.Login?.ResetIfRejected(error.Status.Detail) == true) return;
         if (error.StatusCode is StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated
+                or StatusCode.DataLoss
             && endpoint.TranslateException(error) is { Failure: CallFailure.Refused } refusal)
             throw refusal;
     }
@@ -103,7 +104,8 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
     {
         if (response.CompactRevision > 0)
             return new CompactedException(
-                $"cannot watch from revision {request.StartRevision}: it has been compacted", response.CompactRevision);
+                $"cannot watch from revision {request.StartRevision}: {(reason.Length > 0 ? reason : "it has been compacted")}",
+                response.CompactRevision);
         return new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
     }
 }

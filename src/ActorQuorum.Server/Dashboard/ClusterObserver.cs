@@ -76,6 +76,7 @@ internal sealed class ClusterObserver(TimeSpan? leaderlessSince = null)
         overview.Lag = commitIndex - summary.AppliedIndex;
         overview.StateSizeBytes = summary.StateSizeBytes;
         overview.StateQuotaBytes = summary.StateQuotaBytes;
+        overview.StoreSizeBytes = summary.StoreBytes;
         if (summary.FreeBytes is { } free) overview.FreeBytes = free;
         if (GetP99Milliseconds(member.Flushes) is { } milliseconds) overview.FlushP99Ms = milliseconds;
         return overview;

@@ -27,6 +27,7 @@ internal sealed class ClusterSampler
         {
             AtMs = (long)now.TotalMilliseconds,
             StateSizeBytes = status.StateSizeBytes,
+            StoreSizeBytes = status.StoreSizeBytes,
             Keys = keys,
             Lag = current.Values.Max(summary => summary.CommitIndex) - current.Values.Min(summary => summary.AppliedIndex),
             LeaderChanges = CountLeaderChanges(self),

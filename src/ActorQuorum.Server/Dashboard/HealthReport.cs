@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.StateMachine;
 
@@ -153,12 +154,36 @@ internal sealed class HealthReport
                 Add(
                     Health.Impaired, $"The disk of {name} has only {summary.FreeBytes >> 20} MiB left.",
                     "Free some space before the cluster starts refusing writes.");
-            if (summary.StateSizeBytes > summary.StateQuotaBytes * QuotaWarningRatio)
+            if (IsNearMemoryQuota(summary))
                 Add(
-                    Health.Impaired, $"The store of {name} has nearly reached its quota.",
+                    Health.Impaired, $"The store of {name} has nearly reached its memory quota.",
                     "Delete keys, or raise storage.quota on all members.");
+            if (IsNearDiskQuota(summary))
+                Add(
+                    Health.Impaired, $"The store of {name} has nearly reached its disk quota.",
+                    "Delete keys, or raise storage.disk-quota on all members.");
+
+            // The counts cannot tell whether damage remains, so this notice does not change the cluster's health.
+            if (summary.DamagedValues > 0)
+                Add(
+                    Health.Good, $"{name} has found damaged values on its disk, and has healed {summary.HealedValues} since it started.",
+                    "Check its disk. If no member could supply a value, its log names the key.");
         }
     }
+
+    private static bool IsNearMemoryQuota(NodeSummary summary) => summary.StateSizeBytes > summary.StateQuotaBytes * QuotaWarningRatio;
+
+    private static bool IsNearDiskQuota(NodeSummary summary) =>
+        summary.DiskQuotaBytes > 0 && summary.StoreBytes > summary.DiskQuotaBytes * QuotaWarningRatio;
+
+    private string AdviseOnSpace(MemberId id) => _members.FirstOrDefault(member => member.Info.Id == id)?.Summary switch
+    {
+        { } summary when summary.StateSizeBytes >= summary.StateQuotaBytes =>
+            "Its memory quota is full: delete keys, or raise storage.quota.",
+        { DiskQuotaBytes: > 0 } summary when summary.StoreBytes >= summary.DiskQuotaBytes =>
+            "Its disk quota is full: delete keys, or raise storage.disk-quota.",
+        _ => "Free space on its disk, or delete keys.",
+    };
 
     private void Add(ActiveAlarm alarm, bool isActivatedByClient)
     {
@@ -170,7 +195,7 @@ internal sealed class HealthReport
         else if (alarm.Type == AlarmType.Nospace)
             Add(
                 Health.Bad, $"{name} has no space left. Writes are refused.",
-                "Free space on its disk, delete keys, or raise storage.quota. Writes then resume automatically.");
+                $"{AdviseOnSpace(new(alarm.MemberId))} Writes then resume automatically.");
         else if (name.Length > 0)
             Add(
                 Health.Impaired, $"The data on {name} differs from the majority's.",

@@ -1,3 +1,4 @@
+using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Requests;
 using Grpc.Core;
 
@@ -43,7 +44,7 @@ internal static class ErrorTable
         QuorumError.OutcomeUnknown => new(StatusCode.Unavailable, "etcdserver: request timed out, possibly due to previous leader failure"),
         QuorumError.Overloaded => TooManyRequests,
         QuorumError.TooLarge => TooLarge,
-        QuorumError.NoSpace => new(StatusCode.ResourceExhausted, "etcdserver: mvcc: database space exceeded"),
+        QuorumError.NoSpace => new(StatusCode.ResourceExhausted, EtcdErrors.NoSpace),
         QuorumError.Stopped => new(StatusCode.Unavailable, "etcdserver: server stopped"),
         QuorumError.NotAMember => new(StatusCode.Unavailable, "actorquorum: this node is not part of a cluster"),
         QuorumError.ChangeInProgress => new(StatusCode.FailedPrecondition, "actorquorum: another membership change is in progress"),

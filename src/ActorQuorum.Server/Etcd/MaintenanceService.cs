@@ -28,7 +28,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         return response;
     }
 
-    /// <summary>Does nothing, because a compaction frees memory and disk space automatically.</summary>
+    /// <summary>Does nothing, because the node frees memory and disk space by itself after a compaction.</summary>
     public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) =>
         Task.FromResult(new DefragmentResponse());
 
@@ -82,7 +82,14 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         }
 
         var export = await source.ExportAsync(context.CancellationToken);
-        await SnapshotStream.SendAsync(export, node.Header(), responseStream, time, context.CancellationToken);
+        try
+        {
+            await SnapshotStream.SendAsync(export, node.Header(), responseStream, time, context.CancellationToken);
+        }
+        catch (QuorumException damage) when (damage.Error == QuorumError.Refused)
+        {
+            throw new Status(StatusCode.DataLoss, $"actorquorum: {damage.Message}").ToException();
+        }
     }
 
     public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
@@ -103,6 +110,10 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             DataDirectory = IServedNode.Of(node)?.DataDirectory ?? "",
             FeatureLevel = (uint)status.FeatureLevel,
             SupportedFeatureLevel = FeatureLevel.Current,
+            MemorySize = status.StateSizeBytes,
+            MemoryQuota = status.StateQuotaBytes,
+            DiskQuota = status.DiskQuotaBytes ?? 0,
+            ValueFilesSize = status.ValueFilesSizeBytes,
         };
         if (status.Leader.IsNone)
         {

@@ -28,7 +28,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
     }
 
     /// <summary>Ends the stream with an error line. Also sets the HTTP status if nothing has been sent yet.</summary>
-    public async Task WriteErrorAsync(Status error)
+    public async Task WriteErrorAsync(Status error, string? reason)
     {
         var httpStatus = HttpReply.ToHttpStatus(error.StatusCode);
         if (!response.HasStarted)
@@ -45,6 +45,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
             writer.WriteNumber("http_code", httpStatus);
             writer.WriteString("message", error.Detail);
             writer.WriteString("http_status", ReasonPhrases.GetReasonPhrase(httpStatus));
+            if (reason is not null) writer.WriteString("reason", reason);
             writer.WriteEndObject();
             writer.WriteEndObject();
         }

@@ -119,7 +119,7 @@ internal sealed class JsonGateway(
         }
         catch (RpcException error)
         {
-            return (error.StatusCode, HttpReply.Failure(error.Status));
+            return (error.StatusCode, HttpReply.Failure(error.Status, error.GetReason()));
         }
         catch (BadHttpRequestException badRequest)
         {
@@ -154,7 +154,7 @@ internal sealed class JsonGateway(
         }
         catch (RpcException error)
         {
-            await answers.WriteErrorAsync(error.Status);
+            await answers.WriteErrorAsync(error.Status, error.GetReason());
             return error.StatusCode;
         }
     }

@@ -27,7 +27,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         }
         catch (Exception error) when (error is not RpcException)
         {
-            throw ToStatus(error, context).ToException();
+            throw ToStatus(error, context).ToException(error);
         }
     }
 
@@ -48,7 +48,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         }
         catch (Exception error) when (error is not RpcException)
         {
-            throw ToStatus(error, context).ToException();
+            throw ToStatus(error, context).ToException(error);
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         }
         catch (Exception error) when (error is not RpcException)
         {
-            throw ToStatus(error, context).ToException();
+            throw ToStatus(error, context).ToException(error);
         }
     }
 

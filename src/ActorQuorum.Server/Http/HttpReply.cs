@@ -33,7 +33,7 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
     public static HttpReply JsonBytes(ReadOnlyMemory<byte> json) => new(StatusCodes.Status200OK, Json, json);
 
     /// <summary>The response for a failed call, with the same body and HTTP status as from etcd's gateway.</summary>
-    public static HttpReply Failure(Status status)
+    public static HttpReply Failure(Status status, string? reason = null)
     {
         var body = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(body, JsonOptions))
@@ -42,6 +42,7 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
             writer.WriteString("error", status.Detail);
             writer.WriteString("message", status.Detail);
             writer.WriteNumber("code", (int)status.StatusCode);
+            if (reason is not null) writer.WriteString("reason", reason);
             writer.WriteEndObject();
         }
 

@@ -6,6 +6,8 @@ namespace ActorQuorum.Server.Watches;
 /// <summary>One watch within a stream. Only the stream's sender task accesses it.</summary>
 internal sealed class StreamWatch(long id)
 {
+    private const int MaxBatchValueBytes = 1 << 20;
+
     public long Id { get; } = id;
 
     public int SizeBytes { get; init; }
@@ -29,4 +31,25 @@ internal sealed class StreamWatch(long id)
     public bool IsClosed { get; set; }
 
     public KeyVersion? GetPrevious(KeyVersion change) => WantsPrevious ? Changes.GetPrevious(change) : null;
+
+    /// <summary>
+    /// Like <see cref="Watch.Read"/>, but previous values count too, because they may have to be loaded from the disk. A batch exceeds
+    /// <see cref="MaxBatchValueBytes"/> only if it is a single revision.
+    /// </summary>
+    public WatchState ReadBatch(List<KeyVersion> changes, int maxChanges, long maxBytes)
+    {
+        var state = Changes.Read(changes, maxChanges, maxBytes);
+        var (sizeBytes, revisionStart) = (0L, 0);
+        for (var i = 0; i < changes.Count; i++)
+        {
+            if (changes[i].ModRevision != changes[revisionStart].ModRevision) revisionStart = i;
+            sizeBytes += changes[i].ValueLength + (GetPrevious(changes[i])?.ValueLength ?? 0);
+            if (sizeBytes <= MaxBatchValueBytes || revisionStart == 0) continue;
+            Changes.Next = changes[revisionStart].ModRevision;
+            changes.RemoveRange(revisionStart, changes.Count - revisionStart);
+            return WatchState.Behind;
+        }
+
+        return state;
+    }
 }

@@ -160,6 +160,14 @@ internal sealed class WatchStream : IDisposable
         await _output.SendAsync(new(Header(_hub.Source.History.Revision), id) { IsCanceled = true });
     }
 
+    private ValueTask EndAsCompactedAsync(StreamWatch watch, long revision, string reason)
+    {
+        End(watch);
+
+        // As in etcd, this header has no revision.
+        return _output.SendAsync(new(Header(0), watch.Id) { IsCanceled = true, CompactRevision = revision, CancelReason = reason });
+    }
+
     private void End(StreamWatch watch)
     {
         watch.IsClosed = true;
@@ -179,29 +187,35 @@ internal sealed class WatchStream : IDisposable
         if (watch.IsClosed) return;
         var next = watch.Changes.Next;
         if (_hub.Source.History.Revision - next > MaxChanges) await YieldAsync();
-        var state = watch.Changes.Read(_changes, MaxChanges, MaxBytes);
+        var state = watch.ReadBatch(_changes, MaxChanges, MaxBytes);
         if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
         if (state == WatchState.Compacted)
         {
-            var compacted = watch.Changes.CompactedRevision;
-            End(watch);
-
-            // As in etcd, this header has no revision.
-            await _output.SendAsync(new(Header(0), watch.Id) { IsCanceled = true, CompactRevision = compacted });
+            await EndAsCompactedAsync(watch, watch.Changes.CompactedRevision, reason: "");
             return;
         }
 
         if (_changes.Count > 0)
         {
             watch.IsQuiet = false;
-            var isSent = await SendEventsAsync(watch);
-            ClearChanges();
-            if (!isSent)
+            try
             {
-                watch.Changes.Next = next;
-                await _output.WaitForMemoryAsync();
-                _work.Writer.TryWrite(watch.Read);
+                if (!await SendEventsAsync(watch))
+                {
+                    (watch.Changes.Next, state) = (next, WatchState.Behind);
+                    ClearChanges();
+                    await _output.WaitForMemoryAsync();
+                }
+            }
+            catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
+            {
+                // Every client recovers from a compaction by reading the keys again, which is the remedy here too.
+                await EndAsCompactedAsync(watch, _changes[^1].ModRevision + 1, $"actorquorum: {tooLarge.Message}");
                 return;
+            }
+            finally
+            {
+                ClearChanges();
             }
         }
 

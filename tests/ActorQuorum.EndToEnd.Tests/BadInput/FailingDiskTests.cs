@@ -19,6 +19,7 @@ public sealed class FailingDiskTests
 
         refused.ExitCode.ShouldBe(1, refused.ToString());
         refused.Errors.ShouldContain("database space exceeded");
+        refused.Errors.ShouldContain("disk is nearly full");
         refused.Errors.ShouldNotContain("\n");
         (await node.GetAsync("kept")).ShouldBe("value");
         await RestartAsync(cluster, "actorquorum.storage.reserve = 0B");

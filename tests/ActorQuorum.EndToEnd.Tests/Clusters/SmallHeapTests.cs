@@ -13,11 +13,12 @@ public sealed class SmallHeapTests
     private const int KeysPerTxn = 100;
 
     [Theory]
-    [InlineData(1_000_000, 1)]
-    [InlineData(100, KeysPerTxn)]
-    public async Task A_node_with_little_memory_refuses_puts_instead_of_dying_and_starts_again(int valueBytes, int keysPerTxn)
+    [InlineData(1_000_000, 1, "actorquorum.storage.disk-quota = 50MiB")]
+    [InlineData(64, KeysPerTxn, "")]
+    public async Task A_node_with_little_memory_refuses_puts_instead_of_dying_and_starts_again(
+        int valueBytes, int keysPerTxn, string settings)
     {
-        await using var cluster = new RealCluster(1);
+        await using var cluster = new RealCluster(1, settings);
         var node = cluster.Nodes[0];
         node.HeapBytes = HeapBytes;
         await cluster.StartAsync();

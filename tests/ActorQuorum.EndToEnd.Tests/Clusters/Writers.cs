@@ -15,6 +15,9 @@ internal sealed class Writers(RealCluster cluster)
     /// <summary>Keys with an acknowledged write, and their values.</summary>
     public IReadOnlyDictionary<string, string> Acknowledged => _acknowledged;
 
+    /// <summary>The size to which every fourth value is padded.</summary>
+    public int PaddedBytes { get; init; }
+
     /// <summary>Keys whose write is known to have had no effect, and the reason.</summary>
     public IReadOnlyDictionary<string, string> Refused => _refused;
 
@@ -33,7 +36,7 @@ internal sealed class Writers(RealCluster cluster)
             if (!node.IsRunning)
                 continue;
             var key = $"w/{writer}/{number:d6}";
-            await WriteOnceAsync(node, key, $"value of {key}");
+            await WriteOnceAsync(node, key, $"value of {key}".PadRight(number % 4 == 0 ? PaddedBytes : 0, '.'));
         }
     }
 

@@ -226,6 +226,9 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
         {
             // Only ActorQuorum's status has these fields, for `aq status`.
             json.Remove("productVersion");
+            json.Remove("memorySize");
+            json.Remove("memoryQuota");
+            json.Remove("valueFilesSize");
             json.Remove("dataDirectory");
             if (json.Remove("supportedFeatureLevel")) json.Remove("featureLevel");
             text = json.ToJsonString();

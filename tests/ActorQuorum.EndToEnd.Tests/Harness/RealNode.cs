@@ -42,6 +42,11 @@ internal sealed class RealNode : IAsyncDisposable
 
     public bool IsRunning => Process is { HasExited: false };
 
+    /// <summary>The node's value files, oldest first.</summary>
+    public FileInfo[] ValueFiles => new DirectoryInfo(Path.Combine(DataDirectory, "values")) is { Exists: true } values
+        ? [.. values.EnumerateFiles("*.val").OrderBy(file => file.Name, StringComparer.Ordinal)]
+        : [];
+
     public CliProcess Start(params string[] options)
     {
         _client?.Dispose();
@@ -74,6 +79,8 @@ internal sealed class RealNode : IAsyncDisposable
     public Task<TxnResponse> TxnAsync(TxnRequest request) => CallAsync((node, options) => node.KV.TxnAsync(request, options));
 
     public Task<RangeResponse> RangeAsync(RangeRequest request) => CallAsync((node, options) => node.KV.RangeAsync(request, options));
+
+    public Task CompactAsync(long revision) => CallAsync((node, options) => node.KV.CompactAsync(new() { Revision = revision }, options));
 
     public Task MoveLeaderAsync(ulong successor) =>
         CallAsync((node, options) => node.Maintenance.MoveLeaderAsync(new() { TargetID = successor }, options));

@@ -49,7 +49,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         using CancellationTokenSource stopWriting = new(), stopWatching = new();
         ConcurrentQueue<StoreEntry> watched = [];
         var watching = WatchAsync(client.Store, watched, stopWatching.Token);
-        var writing = (_writers = new(Cluster)).RunAsync(3, stopWriting.Token);
+
+        // The writes of each step are enough for this build to write values to its files.
+        var writing = (_writers = new(Cluster) { PaddedBytes = 4 << 10 }).RunAsync(3, stopWriting.Token);
 
         try
         {
@@ -60,7 +62,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
             await ReplaceAsync(n3, old);
             (await GetLevelsAsync()).ShouldAllBe(level => level == release.Level);
 
-            // n1 goes back, although this build has led the cluster and written its snapshots.
+            // n1 goes back, although this build has led the cluster and written its snapshots and value files.
+            n1.ValueFiles.ShouldNotBeEmpty();
             await ReplaceAsync(n1, old);
             await LeadAsync(n1);
             await ReplaceAsync(n3, ThisBuild);
@@ -69,6 +72,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
             await ReplaceAsync(n1, ThisBuild);
             await WaitForCurrentLevelAsync();
             await WaitForWritesAsync();
+
+            // From this level on, a snapshot refers to the value files.
+            await ReplaceAsync(n2, ThisBuild);
         }
         finally
         {
@@ -134,6 +140,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         string[] keys = [.. stored.Entries.OrderBy(entry => entry.ModRevision).Select(entry => entry.Key.ToString())];
         await Eventually.HoldsAsync("the watch has caught up", () => watched.Count >= keys.Length || watching.IsCompleted);
         watched.Where(entry => entry.ModRevision <= stored.Revision).Select(entry => entry.Key.ToString()).ShouldBe(keys);
+        watched.Where(entry => entry.ModRevision <= stored.Revision).Select(entry => entry.Value)
+            .ShouldBe(stored.Entries.OrderBy(entry => entry.ModRevision).Select(entry => entry.Value));
         foreach (var node in Cluster.Nodes)
         {
             var content = await Eventually.GetAsync("a read succeeds", async () => await node.GetAllAsync("w/", serializable: false));

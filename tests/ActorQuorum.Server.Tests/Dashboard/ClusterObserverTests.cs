@@ -122,6 +122,31 @@ public sealed class ClusterObserverTests
         overview.Notices[0].Remedy.ShouldStartWith("Free space on its disk");
     }
 
+    [Theory]
+    [InlineData(100, 5, "memory quota", "storage.quota")]
+    [InlineData(5, 995, "disk quota", "storage.disk-quota")]
+    public void The_notices_name_the_quota_that_is_full(long memoryBytes, long valueBytes, string quota, string setting)
+    {
+        var full = Up(2, summary => summary with
+        {
+            StateSizeBytes = memoryBytes, StateQuotaBytes = 100, ValueBytes = valueBytes, DiskQuotaBytes = 1000,
+        });
+        var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), full], new([], [new(AlarmType.Nospace, 2)])), _now);
+
+        overview.Notices.Select(notice => notice.Problem)
+            .ShouldBe(["n2 has no space left. Writes are refused.", $"The store of n2 has nearly reached its {quota}."]);
+        overview.Notices.ShouldAllBe(notice => notice.Remedy.Contains(setting, StringComparison.Ordinal));
+        (overview.Members[1].StateSizeBytes, overview.Members[1].StoreSizeBytes).ShouldBe((memoryBytes, memoryBytes + valueBytes));
+    }
+
+    [Fact]
+    public void Damage_is_reported_without_changing_the_health()
+    {
+        var overview = Observe(Leader, Up(1), Up(2, summary => summary with { DamagedValues = 4, HealedValues = 3 }), Up(3));
+        overview.Headline.ShouldBe("Healthy");
+        overview.Notices.Single().Problem.ShouldBe("n2 has found damaged values on its disk, and has healed 3 since it started.");
+    }
+
     [Fact]
     public void A_busy_member_may_miss_a_survey()
     {

@@ -92,6 +92,7 @@ internal static class MessageGenerators
         {
             Version = version, Role = role, Term = term, Leader = new(leader), CanVote = canVote, CommitIndex = commit, AppliedIndex = term,
             Uptime = TimeSpan.FromMilliseconds(uptime), FreeBytes = free, StateSizeBytes = size, StateQuotaBytes = commit, Requests = size,
+            ValueBytes = term, DiskQuotaBytes = size, DamagedValues = commit, HealedValues = uptime,
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
             Elections = [.. elections.Take(NodeSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),

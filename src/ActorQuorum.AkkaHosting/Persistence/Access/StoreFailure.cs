@@ -2,7 +2,7 @@ using ActorQuorum.Duties.Alarms;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Adds the operation and the remedy to an error of the store. A client receives only etcd's short messages.</summary>
+/// <summary>Adds the operation and the remedy to an error of the store.</summary>
 internal static class StoreFailure
 {
     public static QuorumException Explain(QuorumException cause, string action, string persistenceId)
@@ -11,7 +11,8 @@ internal static class StoreFailure
         {
             QuorumError.NoSpace =>
                 $" The store is full. Akka.Persistence can write while live data takes less than {PersistenceQuota.SharePercent} % of "
-                + "storage.quota and the disks have room. Delete events or snapshots, raise storage.quota, or free disk space.",
+                + "storage.quota (memory) and of storage.disk-quota, and the disks have room. Delete events or snapshots, raise the quota "
+                + "that is full, or free disk space.",
             QuorumError.TooLarge => " Set max-write-size and chunk-size below the nodes' limits.request-size, or raise that limit.",
             QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable =>
                 " The cluster may have no quorum. Check that a majority of the nodes is running.",

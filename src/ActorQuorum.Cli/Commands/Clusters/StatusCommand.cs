@@ -18,7 +18,7 @@ internal static class StatusCommand
         var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             "status",
-            "Shows the role, term, log, version, feature level and data directory of each endpoint, or why it does not answer.",
+            "Shows the role, term, log, size, version, feature level and data directory of each endpoint, or why it does not answer.",
             "aq status",
             "aq status -o json",
             "aq status --endpoints 127.0.0.1:2391,127.0.0.1:2392 --timeout 1s");
@@ -116,6 +116,7 @@ internal static class StatusCommand
             if (row.Status is { } status)
                 details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Level(status), Markup.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
+        SpaceOutput.PrintTable(rows.Select(row => (row.Name, row.Status)));
         foreach (var row in rows) PrintProblems(row);
     }
 
@@ -155,6 +156,7 @@ internal static class StatusCommand
         json.WriteNumber("index", status.RaftIndex);
         json.WriteNumber("applied", status.RaftAppliedIndex);
         json.WriteNumber("size_bytes", status.DbSize);
+        SpaceOutput.Write(json, status);
         json.WriteString("version", Version(status));
         if (GetLevels(status) is var (level, supported))
         {

@@ -18,6 +18,7 @@ import {count, duration, milliseconds, size} from './units.js';
  * @property {string} [free_bytes]
  * @property {number} [flush_p99_ms]
  * @property {string} [state_size_bytes]
+ * @property {string} [store_size_bytes]
  * @property {string} [silent_ms]
  * @property {number} [supported_level]
  */
@@ -32,7 +33,7 @@ import {count, duration, milliseconds, size} from './units.js';
  * @property {boolean} [embedded]
  */
 
-const columns = ['Behind', 'Flush (p99)', 'Free disk', 'Store', 'Up for', 'Version', 'Max. level'];
+const columns = ['Behind', 'Flush (p99)', 'Free disk', 'Store', 'In memory', 'Up for', 'Version', 'Max. level'];
 
 /** @type {Record<string, string>} */
 const roleClasses = {leader: 'accent', unreachable: 'bad', silent: 'bad', candidate: 'warn'};
@@ -111,6 +112,7 @@ function describe(member, overview) {
     isBehind ? `${count(lag)} entries` : 'no',
     milliseconds(member.flush_p99_ms),
     member.free_bytes ? size(member.free_bytes) : '–',
+    size(member.store_size_bytes ?? 0),
     size(member.state_size_bytes ?? 0),
     duration(member.uptime_ms ?? 0),
     member.version,

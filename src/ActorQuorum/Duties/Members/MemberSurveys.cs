@@ -69,6 +69,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
         // An idle node does not measure its free space, so request a measurement for the next summary.
         context.Tell(new MeasureSpace());
         var (state, core) = (context.State, _node.View.Core);
+        var (damaged, healed) = _node.View.Values?.Damaged.Totals ?? default;
         return new()
         {
             Version = ProductVersion.Text,
@@ -83,6 +84,10 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
             FreeBytes = _node.Disk?.FreeBytes,
             StateSizeBytes = state.SizeBytes,
             StateQuotaBytes = state.QuotaBytes,
+            ValueBytes = state.StoreBytes - state.SizeBytes,
+            DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? 0 : state.DiskQuotaBytes,
+            DamagedValues = damaged,
+            HealedValues = healed,
             Requests = _node.Tally.Requests,
             WriteDurations = _node.Tally.ProposalSeconds.Counts,
             FlushDurations = _node.Tally.FsyncSeconds.Counts,

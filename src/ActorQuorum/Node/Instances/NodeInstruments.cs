@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -101,7 +102,21 @@ internal sealed class NodeInstruments : IDisposable
         Gauge(
             "actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.",
             () => View.State.SizeBytes);
-        Gauge("actorquorum.state.quota", "By", "Size of the key-value store at which puts are refused.", () => View.State.QuotaBytes);
+        Gauge("actorquorum.state.quota", "By", "Memory of the key-value store at which puts are refused.", () => View.State.QuotaBytes);
+        Gauge("actorquorum.store.size", "By", "Size of the whole store: its memory and its values on disk.", () => View.State.StoreBytes);
+        Gauge(
+            "actorquorum.store.capacity", "By", "Size at which the store reaches a quota if it keeps its mix of keys and values.",
+            () => GetCapacity(View.State));
+        Gauge(
+            "actorquorum.disk.quota", "By", "Size of the whole store at which puts are refused, or 0 if the disk is the limit.",
+            () => View.Status.DiskQuotaBytes ?? 0);
+        Gauge("actorquorum.values.size", "By", "Size of the value files, including unused space.", () => View.ValueFilesBytes);
+        Counter(
+            "actorquorum.values.damaged", "{value}", "Times that a value on the disk was found damaged.",
+            () => View.Values?.Damaged.Totals.Found ?? 0);
+        Counter(
+            "actorquorum.values.healed", "{value}", "Damaged values that were replaced by an intact copy.",
+            () => View.Values?.Damaged.Totals.Healed ?? 0);
         Gauge(
             "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.",
             () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
@@ -137,6 +152,10 @@ internal sealed class NodeInstruments : IDisposable
             () => MeasureTraffic(tally, traffic => traffic.SendFailures));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
     }
+
+    private static long GetCapacity(PublishedState state) => Math.Min(
+        state.DiskQuotaBytes,
+        state.SizeBytes == 0 ? state.QuotaBytes : (long)((double)state.StoreBytes / state.SizeBytes * state.QuotaBytes));
 
     private static long Lag(NodeView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
 

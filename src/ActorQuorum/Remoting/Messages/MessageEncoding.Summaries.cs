@@ -30,6 +30,10 @@ internal static partial class MessageEncoding
 
             // "No quota" is long.MaxValue, which exceeds the wire format's limit.
             StateQuotaBytes = Math.Min((ulong)summary.StateQuotaBytes, NumberLimit - 1),
+            ValueBytes = (ulong)summary.ValueBytes,
+            DiskQuotaBytes = Math.Min((ulong)summary.DiskQuotaBytes, NumberLimit - 1),
+            DamagedValues = (ulong)summary.DamagedValues,
+            HealedValues = (ulong)summary.HealedValues,
             Requests = (ulong)summary.Requests,
             WriteDurations = { summary.WriteDurations.Select(count => (ulong)count) },
             FlushDurations = { summary.FlushDurations.Select(count => (ulong)count) },
@@ -69,6 +73,10 @@ internal static partial class MessageEncoding
             FreeBytes = m.FreeBytesAndOne == 0 ? null : Number(m.FreeBytesAndOne) - 1,
             StateSizeBytes = Number(m.StateSizeBytes),
             StateQuotaBytes = Number(m.StateQuotaBytes),
+            ValueBytes = Number(m.ValueBytes),
+            DiskQuotaBytes = Number(m.DiskQuotaBytes),
+            DamagedValues = Number(m.DamagedValues),
+            HealedValues = Number(m.HealedValues),
             Requests = Number(m.Requests),
             WriteDurations = Durations(m.WriteDurations),
             FlushDurations = Durations(m.FlushDurations),

@@ -34,8 +34,23 @@ internal sealed record NodeSummary
     /// <summary>The memory used by the key-value store.</summary>
     public long StateSizeBytes { get; init; }
 
-    /// <summary>The store size at which puts are refused.</summary>
+    /// <summary>The <see cref="StateSizeBytes"/> at which puts are refused.</summary>
     public long StateQuotaBytes { get; init; }
+
+    /// <summary>The size of the store's values on the disk. Zero for a release that keeps them in memory.</summary>
+    public long ValueBytes { get; init; }
+
+    /// <summary>The size of the whole store.</summary>
+    public long StoreBytes => StateSizeBytes + ValueBytes;
+
+    /// <summary>The <see cref="StoreBytes"/> at which puts are refused. Zero if the disk is the limit.</summary>
+    public long DiskQuotaBytes { get; init; }
+
+    /// <summary>How often a damaged value was found since startup.</summary>
+    public long DamagedValues { get; init; }
+
+    /// <summary>The number of damaged values that were healed since startup.</summary>
+    public long HealedValues { get; init; }
 
     /// <summary>The number of requests since startup. Exactly one member counts each request.</summary>
     public long Requests { get; init; }

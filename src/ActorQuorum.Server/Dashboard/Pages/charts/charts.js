@@ -14,6 +14,7 @@ import {periodMs} from './plot.js';
  * @property {number} [write_p99_ms]
  * @property {number} [flush_p99_ms]
  * @property {string} [state_size_bytes]
+ * @property {string} [store_size_bytes]
  * @property {string} [keys]
  * @property {string} [lag]
  * @property {number} [leader_changes]
@@ -49,7 +50,13 @@ const kinds = [
     series: [{name: 'write', read: sample => sample.write_p99_ms}, {name: 'flush', read: sample => sample.flush_p99_ms}],
   },
   {title: 'Most behind', format: counted('entry', 'entries'), series: [{read: sample => Number(sample.lag ?? 0)}]},
-  {title: 'Store size', format: size, isBytes: true, series: [{read: sample => Number(sample.state_size_bytes ?? 0)}]},
+  {
+    title: 'Store size', format: size, isBytes: true,
+    series: [
+      {name: 'all', read: sample => Number(sample.store_size_bytes ?? 0)},
+      {name: 'memory', read: sample => Number(sample.state_size_bytes ?? 0)},
+    ],
+  },
   {title: 'Keys', format: counted('key', 'keys'), series: [{read: sample => Number(sample.keys ?? 0)}]},
   {title: 'Leader changes', format: counted('change', 'changes'), isEvents: true, series: [{read: sample => sample.leader_changes ?? 0}]},
 ];

@@ -30,6 +30,7 @@ const faults = {
   'flush-fails': node => `The next write to the disk of ${node} will fail.`,
   'full-disk': node => `The disk of ${node} is nearly full.`,
   'flip-bit': node => `A bit flips in the memory of ${node}.`,
+  'damage-values': node => `A value file of ${node} is damaged.`,
   'hung-disk': node => `The disk of ${node} hangs.`,
   'old-copy': node => `An older copy replaces the data directory of ${node}.`,
   'stalled-actor': node => `An actor of ${node} stalls.`,

@@ -1,0 +1,22 @@
+using System.Text;
+using ActorQuorum.Etcd;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Errors;
+
+/// <summary>Sends the node's message beside the status, where one of etcd's fixed texts stands for several causes.</summary>
+internal static class ErrorReason
+{
+    /// <summary>Clients limit the size of trailers, typically to 8 KiB.</summary>
+    private const int MaxLength = 1000;
+
+    public static RpcException ToException(this Status status, Exception cause)
+    {
+        if (cause is not QuorumException { Error: QuorumError.NoSpace or QuorumError.TimedOut }) return status.ToException();
+        var reason = Encoding.UTF8.GetBytes(cause.Message, 0, Math.Min(cause.Message.Length, MaxLength));
+        return new(status, new Metadata { { EtcdErrors.ReasonTrailer, reason } }, status.Detail);
+    }
+
+    public static string? GetReason(this RpcException error) =>
+        error.Trailers.GetValueBytes(EtcdErrors.ReasonTrailer) is { } reason ? Encoding.UTF8.GetString(reason) : null;
+}

@@ -1,0 +1,50 @@
+using ActorQuorum.EndToEnd.Tests.Deployment;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.EndToEnd.Tests.Values;
+
+public sealed class DamagedValueTests
+{
+    [Fact]
+    public async Task A_member_serves_no_damaged_value_and_heals_from_the_others()
+    {
+        await using var cluster = new RealCluster(3, "actorquorum.storage { segment-size = 256KiB, cache-size = 0 }");
+        var (n1, n2, n3) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        var values = new NumberedValues(count: 256, valueBytes: 8 << 10);
+        await cluster.StartAsync();
+        await Eventually.HoldsAsync("the level has risen", async () => await n3.StatusAsync() is { FeatureLevel: FeatureLevel.Current });
+        await values.WriteAsync(n3);
+
+        // A backup makes the member take a snapshot. Without one, its next start would write the values again from the log.
+        (await SaveAsync(cluster, n3, "before")).ExitCode.ShouldBe(0);
+        foreach (var node in cluster.Nodes) await node.KillAsync();
+        var files = n3.ValueFiles;
+        var bytes = await File.ReadAllBytesAsync(files[0].FullName);
+        for (var at = 0; at < bytes.Length; at += 20_000) bytes[at] ^= 1;
+        await File.WriteAllBytesAsync(files[0].FullName, bytes);
+        files[1].Delete();
+
+        // Alone, it can only say what is wrong.
+        n3.Start("--set", "limits.request-timeout=500ms");
+        await n3.WaitForStartupAsync();
+        var get = await CliProcess.RunAsync("get", NumberedValues.Prefix, "--prefix", "--serializable", "--endpoints", n3.ClientAddress);
+        get.Errors.ShouldContain("values on this member's disk are damaged", customMessage: get.ToString());
+        var save = await SaveAsync(cluster, n3, "damaged");
+        save.Errors.ShouldContain("a value on this member's disk is damaged", customMessage: save.ToString());
+
+        await cluster.StartAsync();
+        await values.VerifyAsync(n3);
+        await Eventually.HoldsAsync(
+            "a backup succeeds", async () => (await SaveAsync(cluster, n3, "after")).ExitCode == 0, cluster.Describe);
+        await n1.KillAsync();
+        await n2.KillAsync();
+
+        await values.VerifyAsync(n3, serializable: true);
+        var page = await MetricsPage.ReadAsync(n3);
+        page.Sum("actorquorum_values_healed_total").ShouldBeInRange(2, page.Sum("actorquorum_values_damaged_total"));
+    }
+
+    private static Task<CliProcess> SaveAsync(RealCluster cluster, RealNode node, string name) =>
+        CliProcess.RunAsync("snapshot", "save", Path.Combine(cluster.Folder, $"{name}.snap"), "--endpoints", node.ClientAddress);
+}
