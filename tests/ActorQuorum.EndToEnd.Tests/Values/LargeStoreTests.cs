@@ -23,7 +23,8 @@ public sealed class LargeStoreTests : IAsyncLifetime
 
     private readonly NumberedValues _values = new(Keys, ValueBytes);
 
-    private RealCluster Cluster { get; } = new(3, "actorquorum.snapshot { entries = 100, trailing-entries = 10, rate = 1GiB }");
+    private RealCluster Cluster { get; } =
+        new(3, RealCluster.SteadyLeader + "actorquorum.snapshot { entries = 100, trailing-entries = 10, rate = 1GiB }");
 
     public Task InitializeAsync()
     {
@@ -48,6 +49,8 @@ public sealed class LargeStoreTests : IAsyncLifetime
         await Cluster.StartAsync();
 
         await Task.WhenAll(Cluster.Nodes.Select(node => _values.VerifyAsync(node, revision: changed - 1)));
+        (await n1.RangeAsync(new() { Key = GetKey(0), RangeEnd = GetKey(2) })).Kvs.Select(entry => entry.Value)
+            .SequenceEqual([_values.GetValue(-1), _values.GetValue(1)]).ShouldBeTrue();
         (await SwapAsync(n2, 7, expected: _values.GetValue(8))).ShouldBeFalse();
         (await SwapAsync(n2, 7, expected: _values.GetValue(7))).ShouldBeTrue();
         using var client = new QuorumClient(n3.ClientAddress);
