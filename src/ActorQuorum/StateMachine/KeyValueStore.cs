@@ -131,7 +131,8 @@ internal sealed partial class KeyValueStore
         Watches.Announce();
 
         // Space is reclaimed by what the published state reaches, so a value must not be in a file before it is in that state.
-        if (_index.Unwritten.Count == 0 || IsUnfinished) return;
+        // A forked or blocked command has not added any values yet.
+        if (_index.Unwritten.Count == 0 || _longWrite is not null) return;
         Values!.New.Add(_index.Unwritten);
         _index.Unwritten.Clear();
     }
