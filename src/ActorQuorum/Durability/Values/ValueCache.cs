@@ -16,15 +16,18 @@ internal sealed class ValueCache
     private readonly Lock _gate = new();
     private readonly Dictionary<long, (int Block, int Offset)> _places = [];
     private readonly Queue<Block> _ring = new();
-    private readonly List<Block> _blocks = [];
+    private readonly Dictionary<int, Block> _blocks = [];
     private readonly long _sizeBytes;
     private readonly int _blockBytes;
     private Block? _newest;
     private long _blocksBegun;
+    private int _blocksCreated;
 
     public ValueCache(long sizeBytes) => (_sizeBytes, _blockBytes) = (sizeBytes, (int)Math.Min(sizeBytes / MinBlocks, MaxBlockBytes));
 
-    private bool IsFull => ((long)_blockBytes * (_blocks.Count + 1)) + ((long)EntryBytes * _places.Count) > _sizeBytes;
+    private long UsedBytes => ((long)_blockBytes * _blocks.Count) + ((long)EntryBytes * _places.Count);
+
+    private bool IsFull => UsedBytes + _blockBytes > _sizeBytes;
 
     public bool TryCopy(long location, Span<byte> into)
     {
@@ -54,13 +57,21 @@ internal sealed class ValueCache
 
     private Block BeginBlock()
     {
-        if (!IsFull || !_ring.TryDequeue(out var block)) _blocks.Add(block = new(_blocks.Count, new byte[_blockBytes]));
+        // Small values need more entries than the large ones that they replace, so the ring must be able to shrink.
+        while (UsedBytes > _sizeBytes + _blockBytes) _blocks.Remove(TakeOldest().Number);
+        var block = IsFull && _ring.Count > 0 ? TakeOldest() : new(_blocksCreated++, new byte[_blockBytes]);
+        (block.Filled, block.Age) = (0, ++_blocksBegun);
+        _ring.Enqueue(_blocks[block.Number] = block);
+        return block;
+    }
+
+    private Block TakeOldest()
+    {
+        var block = _ring.Dequeue();
         foreach (var location in block.Locations)
             if (_places.TryGetValue(location, out var place) && place.Block == block.Number)
                 _places.Remove(location);
         block.Locations.Clear();
-        (block.Filled, block.Age) = (0, ++_blocksBegun);
-        _ring.Enqueue(block);
         return block;
     }
 
