@@ -16,4 +16,11 @@ internal sealed record PublishedState(
 
     /// <summary>The size of the whole store: its memory and its values on the disk, including old versions.</summary>
     public long StoreBytes => SizeBytes + View.Index.Sizes.DiskBytes;
+
+    /// <summary>
+    /// The memory of the keys that the newest revision has deleted, if all else is compacted. Only a later revision can free it, so it must
+    /// not keep the store from accepting one.
+    /// </summary>
+    public long PinnedBytes =>
+        View.Compacted == View.Revision && !IsFreeing ? View.Index.Sizes.TotalBytes - View.Index.Sizes.LatestBytes : 0;
 }

@@ -35,8 +35,9 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     private bool IsQuotaReached => ReachedQuota is not null;
 
-    private Shortage? ReachedQuota => context.State is var state && state.SizeBytes >= state.QuotaBytes ? Shortage.MemoryQuota
-        : state.StoreBytes >= state.DiskQuotaBytes ? Shortage.DiskQuota
+    private Shortage? ReachedQuota =>
+        context.State is var state && state.SizeBytes - state.PinnedBytes >= state.QuotaBytes ? Shortage.MemoryQuota
+        : state.StoreBytes - state.PinnedBytes >= state.DiskQuotaBytes ? Shortage.DiskQuota
         : null;
 
     /// <summary>Whether a compaction is freeing memory, or this node is the leader and is about to propose one.</summary>
