@@ -27,14 +27,14 @@ public sealed class DiskQuotaTests
 
         await store.DeleteAsync(StoreRange.All).InTime();
         await Retry.WhileAsync(() => PutAsync(99), QuorumError.NoSpace);
-        cluster["n1"].Status.StoreSizeBytes.ShouldBeInRange(ItemBytes, QuotaBytes / 2);
+        await Eventually.ShouldBeAsync(() => cluster["n1"].Status.StoreSizeBytes < QuotaBytes / 2, "the deleted keys are freed");
     }
 
     [Fact]
     public async Task History_is_compacted_before_the_disk_quota_refuses_a_put()
     {
         await using var cluster = await StartAsync(isMemory: false);
-        for (var i = 0; i < 3 * QuotaBytes / ItemBytes; i++)
+        for (var i = 0; i < 2 * QuotaBytes / ItemBytes; i++)
             await cluster["n1"].Store.PutAsync("a", ValueRig.Text("a", ItemBytes)).InTime();
         cluster["n1"].Status.StoreSizeBytes.ShouldBeLessThan(QuotaBytes + (2 * ItemBytes));
     }

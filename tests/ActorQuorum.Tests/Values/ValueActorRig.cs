@@ -47,6 +47,7 @@ internal sealed class ValueActorRig
 
     public void TakeSnapshot()
     {
+        Run(TimeSpan.Zero);
         _actors.Storage.Clear();
         _actors.Tell(_actors.Context.Snapshots, new TakeSnapshot(_rig.Store.Capture(), SnapshotRig.Metadata(_rig.Index)));
         Run(TimeSpan.FromSeconds(1));

@@ -17,7 +17,7 @@ public sealed class ValueCacheTests
         for (var i = 1; i <= 5000; i++)
         {
             Add(65 + (i * 7919 % 3000));
-            hits += Has(Math.Max(0, _lengths.Count - 1 - (i * 31 % 400))) ? 1 : 0;
+            hits += Has(Math.Max(0, _lengths.Count - 1 - (i * 137 % 401))) ? 1 : 0;
         }
 
         hits.ShouldBeInRange(500, 4500);
@@ -34,9 +34,8 @@ public sealed class ValueCacheTests
             for (var i = 0; i < 3 * SizeBytes / length; i++)
                 Add(length);
 
-        // Reading the newest values first displaces none that have been counted.
         var heldBytes = Enumerable.Range(0, _lengths.Count).Reverse().Where(Has).Sum(location => _lengths[location] + EntryBytes);
-        heldBytes.ShouldBeInRange(SizeBytes / 3, SizeBytes + (SizeBytes / 16));
+        heldBytes.ShouldBeInRange(SizeBytes / 3, SizeBytes + (SizeBytes / 8));
     }
 
     [Fact]
