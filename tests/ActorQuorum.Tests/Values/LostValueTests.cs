@@ -46,7 +46,8 @@ public sealed class LostValueTests
         new[] { read, write }.ShouldAllBe(result => result == Refusal.ValueLost.At(2));
         cluster.Loggers.Has("No member has supplied the damaged value of key a, revision 2").ShouldBeTrue();
 
-        // Replaying the log would restore the value, and then apply the write that was refused.
+        // Without a snapshot, replaying the log would restore the value, and then apply the write that was refused.
+        await cluster.SnapshotAsync("n1");
         await cluster.StopAsync("n1");
         node = await cluster.StartAsync("n1");
         (await node.Store.PutAsync("a", "new").InTime()).ShouldBe(3);
