@@ -37,7 +37,7 @@ public sealed class CoverageTests
     private static IEnumerable<string> KnownFormats() =>
     [
         .. Versions("segment", (int)SegmentHeader.FormatVersion),
-        .. Versions("snapshot", (int)SnapshotHeader.FormatVersion),
+        .. Versions("snapshot", (int)SnapshotHeader.FormatWithReferences),
         .. Versions("state", KeyValueRestore.NewestFormat),
 
         // No released node wrote the first format, because it has no addresses. StoredExampleTests checks its bytes instead.
@@ -71,7 +71,8 @@ public sealed class CoverageTests
     private static IEnumerable<string> FindInSnapshot(string path)
     {
         using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
-        return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {KeyValueRestore.ReadHead(reader).Format}"];
+        var head = KeyValueRestore.ReadHead(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
+        return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {head.Format}"];
     }
 
     private static IEnumerable<string> FindInSegment(byte[] bytes)

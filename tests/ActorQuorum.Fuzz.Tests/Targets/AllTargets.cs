@@ -9,5 +9,6 @@ internal static class AllTargets
         PeerTargets.Messages, PeerTargets.Frames, PeerTargets.Members, PeerTargets.Announcements, StoreTargets.Commands,
         WatchTarget.Requests, ClientTargets.Documents, ClientTargets.Connections, ClientTargets.Headers, FileTargets.Log,
         FileTargets.Snapshots, StoreTargets.State, FileTargets.Configuration, EtcdTargets.Files, EtcdTargets.Pages,
+        ReferenceTarget.State,
     ];
 }

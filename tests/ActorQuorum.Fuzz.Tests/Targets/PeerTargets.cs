@@ -25,6 +25,7 @@ internal static class PeerTargets
         ("RB", Wire.RequestBatch.Descriptor), ("PW", Wire.ProcessorsRequest.Descriptor), ("PT", Wire.ProcessorsReply.Descriptor),
         ("SO", Wire.SnapshotOffer.Descriptor), ("SC", Wire.SnapshotChunk.Descriptor), ("SP", Wire.SnapshotProgress.Descriptor),
         ("BA", Wire.Ballot.Descriptor), ("HI", Wire.Greeting.Descriptor), ("ST", Wire.SummaryReply.Descriptor),
+        ("VW", Wire.ValueRequest.Descriptor), ("VT", Wire.ValueReply.Descriptor), ("SN", Wire.SnapshotWanted.Descriptor),
     ];
 
     private static readonly MessageHeader s_header =

@@ -92,10 +92,25 @@ public sealed class EtcdSnapshotTests
     {
         for (var i = 0; i < 10; i++) _etcd.Put(8 + i, "large", new string('x', 1000), created: 8, version: i + 1);
 
-        ShouldRefuse("quota of 5000 bytes. Raise storage.quota", new(5000));
+        ShouldRefuse("quota of 1000 bytes. Raise storage.quota", new(1000));
+        ShouldRefuse("quota of 5000 bytes. Raise storage.disk-quota", EtcdReadOptions.For(new() { DiskQuotaBytes = 5000 }));
+        _etcd.Read(new(5000)).Store.Compacted.ShouldBe(3, "large values take no memory");
 
-        var store = _etcd.Read(new(5000) { KeepsHistory = false }).Store;
+        var store = _etcd.Read(new(5000) { DiskQuotaBytes = 5000, KeepsHistory = false }).Store;
         (store.Revision, store.Compacted, store.View.Index.Live).ShouldBe((17, 17, 4));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Large_values_stay_in_the_file(bool isSmallBucket)
+    {
+        var etcd = isSmallBucket ? new EtcdDatabase().Put(2, "b", new string('x', 70), lease: 7) : _etcd.Remove("lease", Number(7));
+
+        var store = etcd.Read().Store;
+
+        store.View.Index.All().Where(slot => slot.Newest.Reference is not null).ShouldHaveSingleItem().Key.ShouldBe(Utf8("b"));
+        ContentDigest.Compute(store.View).ShouldBe(ContentDigest.Compute(etcd.Read(new(5000) { InlineBytes = 1000 }).Store.View));
     }
 
     [Fact]

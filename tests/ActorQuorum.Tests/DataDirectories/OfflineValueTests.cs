@@ -1,0 +1,142 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.Tests.Durability;
+
+namespace ActorQuorum.Tests.DataDirectories;
+
+/// <summary>Offline commands copy large values and commands without loading them all.</summary>
+public sealed class OfflineValueTests
+{
+    private const int Puts = 20;
+    private const int LastIndex = Puts + 6;
+    private const string Backup = "backup/a.snap";
+
+    private static readonly NodeOptions s_options = new()
+    {
+        Name = "n1", DataDirectory = "data", ClusterName = "c", Members = [new("n1", "h1:1", "h1:2")],
+        Log = new() { InlineBytes = 8, LogMemoryBytes = 1000, ReserveBytes = 0 },
+    };
+
+    private static readonly KeyValueStore s_state = SnapshotRig.Store(Puts, valueBytes: 50);
+    private static readonly string s_values = Path.Combine("data", "values");
+
+    private readonly SimulatedDisk _disk = new(1);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Solo_keeps_values_and_commands_that_it_does_not_load(bool hasValueFiles)
+    {
+        CreateNode(hasValueFiles, commandBytes: 1 << 20);
+        using (var node = OfflineNodeStore.Open(_disk, s_options))
+        {
+            var stored = node.Read();
+            stored.Snapshot.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
+            stored.Durable.Entries.ShouldAllBe(entry => entry.Payload.IsEmpty);
+            _disk.FilesUnder(s_values).Any().ShouldBe(hasValueFiles);
+            node.MakeSolo(stored, () => 2, () => 3, DateTimeOffset.UnixEpoch);
+        }
+
+        _disk.FilesUnder(s_values).ShouldBeEmpty();
+        using var storage = Open(out var store);
+        SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(s_state));
+        storage.ReadEntries(Puts).SkipLast(OfflineNodeStore.FoundingEntries).Select(entry => Crc32C.Append(0, entry.Payload.Span))
+            .ShouldBe(CreateEntries(1 << 20).Select(entry => Crc32C.Append(0, entry.Payload.Span)));
+    }
+
+    [Theory]
+    [InlineData(false, "0000000001.val at offset 50 does not have the expected bytes. n1 cannot continue alone")]
+    [InlineData(true, "The disk is full")]
+    public void A_damaged_value_or_a_full_disk_changes_nothing(bool isFull, string message)
+    {
+        CreateNode(hasValueFiles: true, commandBytes: 100);
+        using var node = OfflineNodeStore.Open(_disk, s_options);
+        var stored = node.Read();
+        var before = _disk.Image().Select(file => (file.Key, file.Value.Length)).ToArray();
+        if (isFull) _disk.CapacityBytes = _disk.UsedBytes + 1000;
+        else _disk.FlipBit(_disk.FilesUnder(s_values)[0].Path, 70);
+
+        Should.Throw<DataDirectoryException>(() => node.MakeSolo(stored, () => 2, () => 3, DateTimeOffset.UnixEpoch))
+            .Message.ShouldContain(message);
+
+        _disk.Image().Select(file => (file.Key, file.Value.Length)).ShouldBe(before);
+    }
+
+    [Fact]
+    public void Value_files_without_an_identity_count_as_data()
+    {
+        _disk.CreateDirectory(s_values);
+        _disk.Open(Path.Combine(s_values, "0000000001.val"), create: true).Dispose();
+
+        Should.Throw<DataDirectoryException>(() => Open(out _)).Message.ShouldContain("has data in values, but no identity");
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(37)]
+    [InlineData(SnapshotFormat.BlockBytes)]
+    public void The_values_of_a_backup_stay_in_its_file(int blockBytes)
+    {
+        SnapshotRig.Write(_disk, Backup, SnapshotRig.Head(Puts), s_state, blockBytes);
+
+        using var backup = BackupFile.Read(_disk, _disk.OpenRead(Backup), Backup, inlineBytes: 8);
+
+        backup.Store.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
+        SnapshotRig.Digest(backup.Store).ShouldBe(SnapshotRig.Digest(s_state));
+        foreach (var at in Enumerable.Range(0, _disk.Bytes(Backup).Length)) _disk.FlipBit(Backup, at);
+        Should.Throw<SnapshotRefusedException>(() => SnapshotRig.Digest(backup.Store)).Message.ShouldContain("has changed");
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1L << 50)]
+    public void A_restore_warns_if_the_first_start_lacks_disk_space(long reserveBytes)
+    {
+        SnapshotRig.Write(_disk, Backup, SnapshotRig.Head(Puts), s_state);
+        _disk.CapacityBytes = 1 << 30;
+        var restore = new SnapshotRestore(_disk, s_options with { Log = new() { ReserveBytes = reserveBytes } }, () => 1);
+
+        restore.RestoreFounder(_disk.OpenRead(Backup), Backup);
+
+        (restore.FindSpaceWarning() is not null).ShouldBe(reserveBytes > 0);
+    }
+
+    private static IEnumerable<Entry> CreateEntries(int commandBytes) => Enumerable.Range(Puts + 1, LastIndex - Puts)
+        .Select(index => new Entry(index, 3, EntryKind.Command, SnapshotRig.Put($"key{index}", new string('v', commandBytes))));
+
+    private NodeStorage Open(out KeyValueStore store) =>
+        NodeStorage.Open(_disk, s_options, ClusterIdentity.Create(s_options), () => 1, store = new());
+
+    private void CreateNode(bool hasValueFiles, int commandBytes)
+    {
+        SnapshotHeader head;
+        using (var storage = Open(out _))
+        {
+            SnapshotRig.Take(storage.Snapshots!, head = SnapshotRig.Head(Puts, clusterId: storage.ClusterId), s_state);
+            var state = HardState.Initial with { Term = 3 };
+            storage.Log.Write(
+                [new PersistRequest(0, state, 0, [.. CreateEntries(commandBytes)], LastIndex, 0, 0, []) { Base = new(Puts, 3, true) }]);
+            storage.Log.Close();
+        }
+
+        if (!hasValueFiles) return;
+        using var started = Open(out var store);
+        using (var writer = started.Snapshots!.Begin(head = head with { HasReferences = true }))
+        using (var capture = store.Capture())
+        {
+            var references = new ReferenceWriter(writer);
+            capture.WriteNext(references, 1 << 20).ShouldBeFalse();
+            references.Complete();
+            writer.Complete();
+        }
+
+        _disk.Rename(started.Snapshots.GetTempPath(Puts), started.Snapshots.GetPath(Puts));
+        started.Log.Close();
+    }
+}
