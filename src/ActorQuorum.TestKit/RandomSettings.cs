@@ -25,6 +25,17 @@ internal static class RandomSettings
     private const int RevisionRange = 300;
     private const int MinChunkBytes = 128;
     private const int ChunkDoublings = 6;
+    private const int SeedsPerValueFiles = 3;
+    private const int MaxInlineBytes = 16;
+    private const int MinBatchBytes = 16;
+    private const int BatchDoublings = 6;
+    private const int FileDoublings = 4;
+    private const int LogMemoryDoublings = 15;
+    private const long MinCacheBytes = 2 << 10;
+    private const int CacheDoublings = 4;
+    private const long MinMaintenanceRateBytes = 256 << 10;
+    private const int MaintenanceRateDoublings = 5;
+    private const long SmallReserveBytes = 4 << 10;
 
     /// <summary>
     /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
@@ -69,6 +80,27 @@ internal static class RandomSettings
             RateBytes = MinSegmentBytes << (int)random.Below(RateDoublings),
             ChunkSizeBytes = MinChunkBytes << (int)random.Below(ChunkDoublings),
             HeldEntries = SmallBatch << (int)random.Below(HeldDoublings),
+        };
+    }
+
+    public static bool ChoosesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;
+
+    /// <summary>
+    /// Shrinks the limits of the storage, so that the small values of a run move to files, and entries are read back from the log. Half
+    /// of the seeds have no cache. Half have so small a reserve that values are still written when the disk is nearly full.
+    /// </summary>
+    public static StorageOptions ChooseValueFiles(ulong seed, StorageOptions storage)
+    {
+        var random = new SplitMix64(seed ^ 0x7A1F_0B75);
+        return storage with
+        {
+            InlineBytes = (int)random.Below(MaxInlineBytes),
+            ValueBatchBytes = MinBatchBytes << (int)random.Below(BatchDoublings),
+            SegmentSizeBytes = TinySegmentBytes << (int)random.Below(FileDoublings),
+            LogMemoryBytes = 1L << (int)random.Below(LogMemoryDoublings),
+            CacheSizeBytes = random.Below(2) == 0 ? 0 : MinCacheBytes << (int)random.Below(CacheDoublings),
+            MaintenanceRateBytes = MinMaintenanceRateBytes << (int)random.Below(MaintenanceRateDoublings),
+            ReserveBytes = random.Below(2) == 0 ? SmallReserveBytes : storage.ReserveBytes,
         };
     }
 

@@ -24,7 +24,6 @@ public sealed class SimulationRun
     private const int MinClients = 5;
     private const int LeaseHolders = 5;
     private const int ClientDoublings = 4;
-    private const int SeedsPerBitFlips = 3;
 
     // The time limit for each recovery step after the faults end. It is generous because the catch-up rate can be as low as 8
     // KiB/s.
@@ -38,6 +37,8 @@ public sealed class SimulationRun
     private static readonly TimeSpan s_maxInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_compactionPause = TimeSpan.FromMilliseconds(700);
     private readonly SimulationOptions _options;
+    private readonly bool _hasValueFiles;
+    private readonly ImmutableArray<FaultKind> _allowedFaults;
     private readonly CompactionOptions? _compaction;
     private readonly List<Operation<KeyValueInput, KeyValueOutput>> _history = [];
     private readonly List<SimulatedClient> _clients = [];
@@ -51,22 +52,28 @@ public sealed class SimulationRun
     {
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
+        _hasValueFiles = options.ValueFiles ?? RandomSettings.ChoosesValueFiles(options.Seed);
+        _allowedFaults = FaultSelection.GetAllowed(options, _hasValueFiles);
         var limits = RandomSettings.ChooseLimits(options.Seed);
         var snapshots = options.Snapshots ? RandomSettings.ChooseSnapshots(options.Seed) : null;
         _compaction = options.CompactsItself ? RandomSettings.ChooseCompaction(options.Seed) : null;
-        TimeSpan? checkInterval = AllowedFaults.Contains(FaultKind.FlipBit)
+        TimeSpan? checkInterval = _hasValueFiles || _allowedFaults.Contains(FaultKind.FlipBit)
             ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
             : null;
-        Cluster = new(options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, node => limits(node with
+        Cluster = new(options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, Configure);
+        Cluster.WriteTraceTo(options.Trace);
+        Programs = new(Cluster, options);
+        if (options.Leases) Add(new LockWorkload(Programs));
+
+        NodeOptions Configure(NodeOptions node) => limits(node) with
         {
             Election = node.Election with { Priority = options.Priorities?.Invoke(node.Name) ?? node.Election.Priority },
             Snapshot = snapshots ?? node.Snapshot,
             Compaction = _compaction ?? node.Compaction,
-            Log = node.Log with { CheckInterval = checkInterval },
-        }));
-        Cluster.WriteTraceTo(options.Trace);
-        Programs = new(Cluster, options);
-        if (options.Leases) Add(new LockWorkload(Programs));
+            Log = ChooseStorage(limits(node).Log) with { CheckInterval = checkInterval },
+        };
+
+        StorageOptions ChooseStorage(StorageOptions log) => _hasValueFiles ? RandomSettings.ChooseValueFiles(options.Seed, log) : log;
     }
 
     /// <summary>The cluster, for inspection after a failure.</summary>
@@ -83,17 +90,6 @@ public sealed class SimulationRun
 
     internal ProgramSet Programs { get; }
 
-    /// <summary>
-    /// Never combines bit flips with membership changes or solo nodes. A damaged leader could pass its state to new members,
-    /// which would then outvote the intact members. A solo node has no peers to compare its state with.
-    /// An old copy is excluded with membership changes, because a member that is added again is trusted with whatever directory it has.
-    /// </summary>
-    private ImmutableArray<FaultKind> AllowedFaults =>
-        _options.Changes ? _options.Faults.Remove(FaultKind.FlipBit).Remove(FaultKind.OldCopy)
-        : !_options.Faults.Contains(FaultKind.FlipBit) || !_options.Faults.Any(LeavesCluster) ? _options.Faults
-        : new SplitMix64(_options.Seed ^ 0xF11B_B175).Below(SeedsPerBitFlips) == 0 ? _options.Faults.RemoveAll(LeavesCluster)
-        : _options.Faults.Remove(FaultKind.FlipBit);
-
     /// <summary>Runs the whole simulation.</summary>
     /// <param name="cancellationToken">Cancels the linearizability check. Only a recorder can cancel the earlier phases.</param>
     /// <exception cref="GuaranteeViolationException">The cluster violated a guarantee.</exception>
@@ -103,7 +99,8 @@ public sealed class SimulationRun
         var clients = MinClients << (int)random.Below(ClientDoublings);
         for (var number = 1; number <= clients; number++)
         {
-            _clients.Add(new(Cluster, random, number, TimeSpan.FromSeconds((double)clients / _options.OperationsPerSecond), _history));
+            var meanPause = TimeSpan.FromSeconds((double)clients / _options.OperationsPerSecond);
+            _clients.Add(new(Cluster, random, number, meanPause, _history) { PadsValues = _hasValueFiles });
             _clients[^1].Start();
         }
 
@@ -112,7 +109,7 @@ public sealed class SimulationRun
         StartWatchers();
         if (_options.Snapshots) EnableSnapshotFaults();
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
-        var nemesis = new Nemesis(Cluster, _options.Seed, AllowedFaults);
+        var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults);
         Faults = nemesis.Faults;
         var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;
         var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
@@ -130,8 +127,6 @@ public sealed class SimulationRun
 
     /// <summary>Adds a workload before the run.</summary>
     internal void Add(IWorkload workload) => _workloads.Add(workload);
-
-    private static bool LeavesCluster(FaultKind fault) => fault is FaultKind.Solo or FaultKind.Restore;
 
     private void StartLeaseClients()
     {
@@ -227,6 +222,7 @@ public sealed class SimulationRun
             Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);
             foreach (var watcher in _watchers) watcher.StartCatchingUp();
             Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", SettleSeconds);
+            Cluster.RunUntilValuesAreSound(SettleSeconds);
 
             // The cluster may have compacted the history in the meantime.
             Cluster.RunUntilConverged(SettleSeconds);

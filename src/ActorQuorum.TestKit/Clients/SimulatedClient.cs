@@ -10,6 +10,7 @@ internal sealed class SimulatedClient(
     SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanPause, List<Operation<KeyValueInput, KeyValueOutput>> history)
 {
     private const int Keys = 5;
+    private const int MaxPaddedLength = 80;
     private const double TimeoutSeconds = 3;
     private const double ShortTimeoutSeconds = 0.3;
     private readonly string?[] _lastSeen = new string?[Keys];
@@ -20,6 +21,9 @@ internal sealed class SimulatedClient(
 
     /// <summary>A prefix that distinguishes this client's keys and values from those written to another cluster.</summary>
     public string Prefix { get; init; } = "";
+
+    /// <summary>Whether values have random lengths, so that some stay in memory and others fill files.</summary>
+    public bool PadsValues { get; init; }
 
     public bool IsStopped { get; set; }
 
@@ -71,7 +75,7 @@ internal sealed class SimulatedClient(
         _ => KeyValueInput.CompareAndSet(key, lastSeen, NextValue()),
     };
 
-    private string NextValue() => $"{Prefix}{number}.{++_values}";
+    private string NextValue() => $"{Prefix}{number}.{++_values}".PadRight(PadsValues ? (int)random.Below(MaxPaddedLength) : 0, '-');
 
     private SimulatedRequest Send(SimulatedNode node, KeyValueInput input) => input.Kind switch
     {

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Watches;
@@ -94,12 +95,33 @@ internal sealed class SimulatedWatcher
             return;
         }
 
+        if (!CanLoad(watch))
+        {
+            watch.Next = _nextRevision;
+            _cluster.Simulation.After(s_maxGap, () => ReadLater(watch));
+            return;
+        }
+
         foreach (var change in _changes) Verify(change, watch);
         if (FindUndelivered(watch.Next) is { } missed) throw CreateViolation($"missed {missed}, and continues at revision {watch.Next}");
         _nextRevision = watch.Next;
         if (state == WatchState.Behind) ReadLater(watch);
         else if (_random.Below(2) == 0) Wait(watch);
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
+    }
+
+    /// <summary>Returns false if a value must be healed first.</summary>
+    private bool CanLoad(Watch watch)
+    {
+        try
+        {
+            foreach (var change in _changes) _ = (change.Value, watch.GetPrevious(change)?.Value);
+            return true;
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return failure.Problem == ValueProblem.Damaged ? false : throw CreateViolation($"needs a value that has been freed");
+        }
     }
 
     /// <summary>Waits for changes, or reads again if some have arrived since the last read.</summary>

@@ -40,4 +40,7 @@ internal static class DamagedValue
     /// <summary>Returns the newest value of a key, or null. Reads the index directly, because an alarm can block queries.</summary>
     public static string? Read(KeyValueStore store, string key) =>
         store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
+
+    public static uint? ReadChecksum(KeyValueStore store, string key) =>
+        store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? slot.Newest.Crc : null;
 }

@@ -2,10 +2,11 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster;
 
-/// <content>Memory corruption and repair.</content>
+/// <content>Damage in memory and in value files, and its repair.</content>
 public sealed partial class SimulatedCluster
 {
     private static readonly TimeSpan s_repairTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_valueCheckPeriod = TimeSpan.FromMilliseconds(250);
     private readonly SortedSet<string> _damagedKeys = new(StringComparer.Ordinal);
 
     /// <summary>The number of nodes that have deleted their data, and have not started again yet.</summary>
@@ -17,7 +18,7 @@ public sealed partial class SimulatedCluster
         get
         {
             var members = _damagedKeys.Count == 0 ? [] : Members;
-            return _damagedKeys.Any(key => members.Select(node => node.Read(key)).Distinct().Count() > 1);
+            return _damagedKeys.Any(key => members.Select(node => node.ReadChecksum(key)).Distinct().Count() > 1);
         }
     }
 
@@ -32,6 +33,19 @@ public sealed partial class SimulatedCluster
         _invariants.Recorder?.FaultInjected("flip-bit", node);
         _damagedKeys.Add(key);
         Coverage.FlippedBits++;
+    }
+
+    /// <summary>Runs until each member can read all its values, and has freed most of the space of the others.</summary>
+    /// <exception cref="TimeoutException">A member has not done so in time.</exception>
+    internal void RunUntilValuesAreSound(double withinSeconds)
+    {
+        // The check reads all values, so it is too slow for every step.
+        var deadline = Now + TimeSpan.FromSeconds(withinSeconds);
+        while (Members.Select(node => node.Values.FindProblem()).FirstOrDefault(problem => problem is not null) is { } problem)
+        {
+            if (Now >= deadline) throw new TimeoutException($"after {withinSeconds} virtual seconds, {problem}\n{Describe()}");
+            RunFor(s_valueCheckPeriod);
+        }
     }
 
     /// <summary>Restarts a node with an empty disk after it has found its data unusable, as <see cref="QuorumNode"/> does.</summary>

@@ -99,7 +99,10 @@ public sealed partial class SimulatedCluster
     /// Whether the cluster can survive the loss of another disk: all members are running and can vote, none is damaged, and no
     /// membership change is in progress. If the membership has never changed, every node counts as a member.
     /// </summary>
-    internal bool MayLoseDisk
+    internal bool MayLoseDisk => HasHealthyMembers && !_nodes.Exists(node => node.Values.HasDamage);
+
+    /// <summary>Like <see cref="MayLoseDisk"/>, but ignores damaged value files.</summary>
+    internal bool HasHealthyMembers
     {
         get
         {

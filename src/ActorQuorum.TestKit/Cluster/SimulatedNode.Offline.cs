@@ -113,8 +113,8 @@ public sealed partial class SimulatedNode
     {
         using var storage = NodeStorage.Open(
             Disk, _options, Identity, Machine.NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
-        storage.Log.Dispose();
+        using var log = storage.Log;
         (baseIndex, term) = (storage.Durable.Base.Index, storage.Durable.State.Term);
-        return storage.Durable.Entries;
+        return [.. storage.ReadEntries(baseIndex)];
     }
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Node.Instances;
@@ -22,6 +23,9 @@ namespace ActorQuorum.TestKit.Cluster;
 /// </summary>
 public sealed partial class SimulatedNode
 {
+    /// <summary>A real node derives the size of its cache from the machine's memory, which must not affect a run.</summary>
+    private const long DefaultCacheBytes = 1 << 20;
+
     /// <summary>The simulated delay before a background thread matches changes against watches.</summary>
     private static readonly TimeSpan s_wakeDelay = TimeSpan.FromMicroseconds(100);
 
@@ -40,10 +44,11 @@ public sealed partial class SimulatedNode
         Number = number;
         _simulation = simulation;
         _network = network;
-        _options = options;
+        _options = options with { Log = options.Log with { CacheSizeBytes = options.Log.CacheSizeBytes ?? DefaultCacheBytes } };
         _invariants = invariants;
         _logger = logger;
         Machine = new(simulation);
+        Values = new(this);
         Identity = ClusterIdentity.Create(options);
         Disk = new(simulation.Random.Next());
     }
@@ -141,6 +146,10 @@ public sealed partial class SimulatedNode
 
     internal SimulatedMachine Machine { get; }
 
+    internal NodeValues Values { get; }
+
+    internal string ValueDirectory => EraDirectories.GetValuePath(_options.DataDirectory, _era);
+
     /// <summary>The unique id of the node's data directory; zero before the first start.</summary>
     internal ulong Incarnation => _storage?.Incarnation ?? 0;
 
@@ -205,13 +214,14 @@ public sealed partial class SimulatedNode
         var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
         {
             QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
+            DiskQuotaBytes = _options.Log.DiskQuotaBytes ?? long.MaxValue,
             Commands = InstalledRelease,
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Identity = NodeIdentity.Find(Disk, _options);
         var storage = NodeStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
-        var log = new RecordedLog(storage.Log, storage.Durable, () => _simulation.Now);
+        var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now);
         var peers = new SimulatedPeers(
             _network, Id, Identity.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
             () => Actors?.View.MayNotKnowItsLeader == true);
@@ -229,6 +239,7 @@ public sealed partial class SimulatedNode
             ReplaceDirectory = ReplaceDirectory,
         };
         Actors = new(process.CreateContext(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), setup);
+        storage.ForgetCommands();
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
         process.Stepped = () => _invariants.Stepped(this);
         var identity = new PeerOptions
@@ -259,6 +270,7 @@ public sealed partial class SimulatedNode
         _process?.Crash();
         _storage?.Dispose();
         _network.Disconnect(Id);
+        if (mode is CrashMode.Tear or CrashMode.Sectors && Disk.HasUnflushedBytes(ValueDirectory)) _invariants.Coverage.Values.TornFiles++;
         Disk.Crash(mode);
         (Actors, _store) = (null, null);
         _invariants.Crashed(this);
@@ -289,6 +301,12 @@ public sealed partial class SimulatedNode
 
     /// <summary>Returns the newest value of a key directly from the store's index, or null.</summary>
     internal string? Read(string key) => DamagedValue.Read(Store, key);
+
+    /// <summary>Returns the checksum of a key's newest value, or null. It never reads the disk.</summary>
+    internal uint? ReadChecksum(string key) => DamagedValue.ReadChecksum(Store, key);
+
+    /// <summary>Returns an entry of the core's log. An entry that has left the memory comes from the record of the disk.</summary>
+    internal Entry GetEntry(long index) => index >= Core.Log.FirstLoadedIndex ? Core.Log[index] : RecordedLog![index];
 
     internal void Pause(TimeSpan duration) => _process?.Pause(duration);
 }

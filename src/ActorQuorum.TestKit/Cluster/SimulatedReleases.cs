@@ -25,14 +25,17 @@ internal static class SimulatedReleases
     public static CommandSet Older { get; } =
         new(FeatureLevel.Current - 1, Newer.Levels.Where(pair => pair.Value < FeatureLevel.Current).ToFrozenDictionary());
 
-    /// <summary>Refuses a log with a level above that of <paramref name="release"/>, as the recovery of that release would.</summary>
-    /// <exception cref="NewerFormatException">The log has such a level. The storage is closed.</exception>
+    /// <summary>Refuses a log or a snapshot that is too new for <paramref name="release"/>, as its recovery would.</summary>
+    /// <exception cref="NewerFormatException">One of them is too new. The storage is closed.</exception>
     public static void CloseIfNewer(NodeStorage storage, CommandSet release)
     {
         var levels = storage.Durable.Entries.Where(entry => entry.Kind == EntryKind.FeatureLevel);
-        if (levels.All(entry => FeatureLevel.Decode(entry.Payload.Span) <= release.SupportedLevel)) return;
+        var canReadSnapshot = storage.Snapshots?.Newest?.References is null || release.SupportedLevel >= FeatureLevel.ValueFiles;
+        if (canReadSnapshot && levels.All(entry => FeatureLevel.Decode(entry.Payload.Span) <= release.SupportedLevel)) return;
         storage.Log.Dispose();
         storage.Dispose();
-        throw new NewerFormatException("the log", 0, "an entry raises the feature level");
+        throw canReadSnapshot
+            ? new NewerFormatException("the log", 0, "an entry raises the feature level")
+            : new NewerFormatException("the snapshot", 0, "it refers to value files");
     }
 }

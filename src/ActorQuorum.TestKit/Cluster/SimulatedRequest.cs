@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
@@ -84,7 +85,18 @@ public sealed class SimulatedRequest
     {
         public void Answer(CommandResult result) => request.Answer(result);
 
-        public void AnswerFrom(KeyValueView view) => request.Answer(view.Query(request._payload));
+        public void AnswerFrom(KeyValueView view)
+        {
+            try
+            {
+                request.Answer(view.Query(request._payload));
+            }
+            catch (ValueUnavailableException damage) when (damage.Problem == ValueProblem.Damaged)
+            {
+                // A real node waits for the value on another thread, until the request times out.
+                request.Fail(QuorumError.TimedOut, damage.Message);
+            }
+        }
 
         public void Fail(QuorumError error, string message) => request.Fail(error, message);
     }

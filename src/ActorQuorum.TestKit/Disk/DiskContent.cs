@@ -16,6 +16,8 @@ internal sealed class DiskContent
 
     public int Length { get; private set; }
 
+    public bool HasUnflushedBytes => Length > _durableLength;
+
     public ReadOnlySpan<byte> Live => _live.AsSpan(0, Length);
 
     public void Append(ReadOnlySpan<byte> bytes)

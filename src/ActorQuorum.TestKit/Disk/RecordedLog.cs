@@ -6,26 +6,26 @@ using ActorQuorum.Durability.Log;
 namespace ActorQuorum.TestKit.Disk;
 
 /// <summary>Records what was written to a node's log and flushed, so that invariants need not trust the node.</summary>
-internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<TimeSpan> now) : ILogStore
+internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnumerable<Entry> entries, Func<TimeSpan> now) : ILogStore
 {
     private readonly List<PersistRequest> _written = [];
     private long _flushedBytes;
     private long _pendingMarkedBytes;
     private long _batchStart;
-    private readonly List<long> _terms = [.. recovered.Entries.Select(entry => entry.Term)];
+    private readonly List<Entry> _entries = [.. entries];
     private LogBase _base = recovered.Base;
 
     public HardState State { get; private set; } = recovered.State;
 
-    public long LastIndex => _base.Index + _terms.Count;
+    public long LastIndex => _base.Index + _entries.Count;
 
-    public long LastTerm => _terms.Count > 0 ? _terms[^1] : _base.Term;
+    public long LastTerm => _entries.Count > 0 ? _entries[^1].Term : _base.Term;
 
     /// <summary>The index of the last entry that was replaced by a snapshot.</summary>
     public long BaseIndex => _base.Index;
 
     /// <summary>The terms of the durable entries after <see cref="BaseIndex"/>.</summary>
-    public IReadOnlyList<long> Terms => _terms;
+    public IReadOnlyList<long> Terms => _entries.ConvertAll(entry => entry.Term);
 
     /// <summary>
     /// The number of flushed log bytes, according to the latest sync mark on disk. Only marks written since the last restart count.
@@ -48,12 +48,14 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
             .Concat(_written.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index))
             .Append(LastIndex).Min();
 
+    public Entry this[long index] => _entries[(int)(index - _base.Index - 1)];
+
     /// <summary>
     /// Whether an entry with this index and term is durable. Always true for entries before <see cref="BaseIndex"/>, because a
     /// snapshot covers them.
     /// </summary>
     public bool Contains(long index, long term) =>
-        index < _base.Index || (index <= LastIndex && (index == _base.Index ? _base.Term : _terms[(int)(index - _base.Index - 1)]) == term);
+        index < _base.Index || (index <= LastIndex && (index == _base.Index ? _base.Term : this[index].Term) == term);
 
     public void Write(IReadOnlyList<PersistRequest> batch)
     {
@@ -106,16 +108,16 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, Func<
         State = persist.State ?? State;
         if (persist.Base is { } newBase)
         {
-            _terms.RemoveRange(0, newBase.IsReset ? _terms.Count : (int)(newBase.Index - _base.Index));
+            _entries.RemoveRange(0, newBase.IsReset ? _entries.Count : (int)(newBase.Index - _base.Index));
             _base = newBase;
         }
 
         if (persist.TruncateFrom > 0)
         {
             var keptCount = (int)(persist.TruncateFrom - 1 - _base.Index);
-            _terms.RemoveRange(keptCount, _terms.Count - keptCount);
+            _entries.RemoveRange(keptCount, _entries.Count - keptCount);
         }
 
-        foreach (var entry in persist.Entries) _terms.Add(entry.Term);
+        _entries.AddRange(persist.Entries);
     }
 }

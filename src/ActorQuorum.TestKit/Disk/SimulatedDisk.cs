@@ -19,7 +19,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private SortedDictionary<string, DiskContent> _names = new(StringComparer.Ordinal);
     private SortedDictionary<string, DiskContent> _durableNames = new(StringComparer.Ordinal);
     private int _boots;
-    private bool _failNextFlush;
+    private string? _failingSuffix;
     private long _writableBytes = long.MaxValue;
     private int _stepsLeft = int.MaxValue;
 
@@ -29,10 +29,11 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public long UsedBytes => _names.Values.Sum(content => (long)content.Length);
 
     /// <summary>Makes the next file flush fail. The unflushed data stays readable, but never becomes durable.</summary>
-    public void FailNextFlush() => _failNextFlush = true;
+    /// <param name="suffix">Only a file whose name ends like this fails.</param>
+    public void FailNextFlush(string suffix = "") => _failingSuffix = suffix;
 
     /// <summary>Cancels the faults that have not happened yet.</summary>
-    public void CancelFaults() => (_failNextFlush, _writableBytes, _stepsLeft) = (false, long.MaxValue, int.MaxValue);
+    public void CancelFaults() => (_failingSuffix, _writableBytes, _stepsLeft) = (null, long.MaxValue, int.MaxValue);
 
     public void FailWritesAfter(long bytes) => _writableBytes = bytes;
 
@@ -45,6 +46,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public IReadOnlyList<(string Path, int Length)> FilesUnder(string directory) =>
         [.. _names.Where(name => Path.GetDirectoryName(name.Key) == directory).Select(name => (name.Key, name.Value.Length))];
+
+    public bool HasUnflushedBytes(string directory) =>
+        _names.Any(name => name.Value.HasUnflushedBytes && Path.GetDirectoryName(name.Key) == directory);
 
     public byte[] Bytes(string path) => _names[path].Live.ToArray();
 
@@ -248,9 +252,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         {
             ThrowIfNotWritable();
             disk.Step("flush " + path);
-            if (disk._failNextFlush)
+            if (disk._failingSuffix is { } suffix && path.EndsWith(suffix, StringComparison.Ordinal))
             {
-                disk._failNextFlush = false;
+                disk._failingSuffix = null;
                 content.FailFlush();
                 throw new IOException($"Flushing {path} failed.");
             }

@@ -1,4 +1,6 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
@@ -10,6 +12,8 @@ internal sealed partial class FaultActions
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan IsolationTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WipePause = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan ReclaimPollPeriod = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan MaxReclaimTime = TimeSpan.FromMilliseconds(600);
 
     public void HangDisk(SimulatedNode node, TimeSpan duration, bool isOnlyLog)
     {
@@ -23,6 +27,31 @@ internal sealed partial class FaultActions
     {
         node.DiskLatency = DiskLatency.Slow;
         after(duration, () => node.DiskLatency = DiskLatency.Fast);
+    }
+
+    /// <summary>The next flush is nearly always the log's, so half of the faults wait for the flush of a value file.</summary>
+    private void FailFlush(SimulatedNode node)
+    {
+        cluster.FailNextFlush(node);
+        if (node.Values.Store is { Files.IsEmpty: false } && random.Below(2) == 0) node.Disk.FailNextFlush(ValueFiles.Suffix);
+    }
+
+    /// <summary>Waits for a retired file, and cuts the power while values move, a snapshot is written, or files are deleted.</summary>
+    private void InterruptReclaim(SimulatedNode node, TimeSpan deadline, TimeSpan duration)
+    {
+        if (cluster.Now >= deadline || node.Values.Store is not { } store) return;
+        if (!store.Files.All.Any(file => file.State == ValueFileState.Retired))
+        {
+            after(ReclaimPollPeriod, () => InterruptReclaim(node, deadline, duration));
+            return;
+        }
+
+        after(random.Between(TimeSpan.Zero, MaxReclaimTime / (1 << (int)random.Below(LatencyDoublings))), () =>
+        {
+            if (IsDown(node) || node.Values.Store != store) return;
+            cluster.Coverage.Values.InterruptedReclaims++;
+            TakeDown(node, (CrashMode)(1 + random.Below(4)), duration / 2);
+        });
     }
 
     private void Fill(SimulatedNode node, TimeSpan duration)

@@ -49,7 +49,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
                 break;
             case FaultKind.Pause: if (node.IsRunning) Freeze(node, duration / 2); break;
             case FaultKind.SlowDisk: SlowDown(node, duration); break;
-            case FaultKind.FlushFailure: if (node.IsRunning) cluster.FailNextFlush(node); break;
+            case FaultKind.FlushFailure: if (node.IsRunning) FailFlush(node); break;
             case FaultKind.FullDisk: Fill(node, duration); break;
             case FaultKind.ClockDrift: node.ClockDriftPerMillion = random.Below(100_001) - 50_000; break;
             case FaultKind.Wipe: Wipe(node); break;
@@ -67,6 +67,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.Restore: new RestoreFault(cluster, random, after, this).Begin(node, duration); break;
             case FaultKind.StraySnapshot: new StraySnapshotFault(cluster, random, after, this).Begin(node, duration); break;
             case FaultKind.StalledActor: new StalledActorFault(cluster, random, after).Begin(node, duration); break;
+            case FaultKind.DamageValues: new ValueDamageFault(cluster, random, after, this, node).Begin(duration); break;
+            case FaultKind.InterruptedReclaim: InterruptReclaim(node, cluster.Now + duration, duration); break;
             default: throw new ArgumentOutOfRangeException(nameof(fault), fault, "no such fault");
         }
     }

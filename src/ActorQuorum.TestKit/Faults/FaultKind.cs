@@ -111,4 +111,13 @@ public enum FaultKind
 
     /// <summary>One actor of a node does not run while the others do. If the node leads, it loses and regains its leadership.</summary>
     StalledActor,
+
+    /// <summary>
+    /// Bits flip in a node's value files, or files are truncated or deleted. The node must get the values from its peers. The same
+    /// restrictions apply as for <see cref="Wipe"/>, and it never happens in runs with membership changes.
+    /// </summary>
+    DamageValues,
+
+    /// <summary>A machine loses power while its node reclaims the space of compacted values.</summary>
+    InterruptedReclaim,
 }

@@ -26,7 +26,15 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
             using var open = export;
             if (_hasBackup || export.Aborted.IsCancellationRequested) return;
             var backup = new byte[export.SizeBytes];
-            export.Read(0, backup);
+            try
+            {
+                export.Read(0, backup);
+            }
+            catch (QuorumException refusal) when (refusal.Error == QuorumError.Refused && source.Values.WasDamaged)
+            {
+                return;
+            }
+
             _hasBackup = true;
             after(duration / 2, () => Restore(backup, duration));
         }

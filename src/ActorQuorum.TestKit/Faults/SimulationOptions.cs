@@ -44,6 +44,9 @@ public sealed record SimulationOptions
     /// <summary>Whether the nodes start with the previous release, and are upgraded and sometimes downgraded during the run.</summary>
     internal bool Upgrades { get; init; }
 
+    /// <summary>Whether the limits are so small that values move to files. Null chooses this for a third of the seeds.</summary>
+    internal bool? ValueFiles { get; init; }
+
     /// <summary>Returns a node's election priority, given its name. Null gives all nodes the default.</summary>
     internal Func<string, int>? Priorities { get; init; }
 

@@ -105,6 +105,8 @@ public record CoverageCounts
     /// <summary>The number of expiries and remaining times that reached the core in a later term of the same leader.</summary>
     internal long StaleLeaseDecisions { get; set; }
 
+    internal ValueCounts Values { get; } = new();
+
     /// <summary>Client operations that got an answer.</summary>
     public long Answered { get; set; }
 
@@ -173,6 +175,7 @@ public record CoverageCounts
         UnneededSnapshots += other.UnneededSnapshots;
         LateAcknowledgements += other.LateAcknowledgements;
         StaleLeaseDecisions += other.StaleLeaseDecisions;
+        Values.Add(other.Values);
         Answered += other.Answered;
         AnsweredByNewcomers += other.AnsweredByNewcomers;
         Unknown += other.Unknown;

@@ -80,7 +80,9 @@ internal sealed class SimulatedGateway(ProgramSet programs, NodeClock clock, Sim
     {
         var next = watch.MoveNextAsync().AsTask();
         await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
-        return !next.IsCanceled && await next;
+
+        // A real node waits for a damaged value to be healed, and does not refuse the watch.
+        return !next.IsCanceled && next.Exception?.InnerException is not QuorumException { Error: QuorumError.Refused } && await next;
     }
 
     private SimulatedNode? Connect()

@@ -185,6 +185,8 @@ internal static class SimulateCommand
             + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations answered by them, "
             + $"{coverage.Snapshots} snapshots, {coverage.Installs} installed, {coverage.SnapshotsCut} interrupted, "
             + $"{coverage.ChunksDamaged} chunks damaged, {coverage.ChunksMisread} misread, "
+            + $"{coverage.Values.DamagedFiles} value files damaged, {coverage.Values.Healed} values healed, "
+            + $"{coverage.Values.InterruptedReclaims} power losses while space was reclaimed, "
             + $"{coverage.Changes} membership changes, {coverage.JointChanges} voter changes, {coverage.Joins} joins, "
             + $"{coverage.LeasesGranted} leases, {coverage.KeepAlives} keep-alives, {coverage.LeasesExpired} leases expired, "
             + $"{coverage.Answered} operations answered, {coverage.Unknown} with an unknown outcome");

@@ -20,6 +20,7 @@ internal sealed class InvariantSet
     private readonly Simulation _simulation;
     private readonly List<ClusterInvariant> _all;
     private readonly RequestNumbersAreNotReused _requestNumbers = new();
+    private readonly OnlyFaultsDamageValues _values;
 
     /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
     private readonly List<ClusterInvariant> _perStep;
@@ -39,7 +40,7 @@ internal sealed class InvariantSet
         [
             new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
             new OneVotePerMember(), new DurableIndexIsOnDisk(Coverage), new HungDiskIsReported(Coverage), new FollowerTrustsOnlyItsLeader(),
-            new OnlyNeededSnapshotsAreInstalled(Coverage), new LeaseDecisionsStayInTheirTerm(Coverage),
+            new OnlyNeededSnapshotsAreInstalled(Coverage), new LeaseDecisionsStayInTheirTerm(Coverage), new EntriesReadEqualLog(Coverage),
         ];
         _all =
         [
@@ -50,7 +51,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage),
-            Features = new(nodes, Committed, Coverage), _requestNumbers,
+            Features = new(nodes, Committed, Coverage), _requestNumbers, _values = new(Coverage.Values),
             .. _perStep,
         ];
     }
@@ -85,6 +86,7 @@ internal sealed class InvariantSet
         if (node.Failure is ReleaseTooOldException) Features.FoundTooOld(node, node.Release);
         if (!node.IsRunning) return;
         Snapshots.CheckNewSnapshot(node);
+        _values.Check(node);
         var before = _lastViews.GetValueOrDefault(node.Number);
         var now = CoreView.Of(node.Core);
         if (now == before) return;
@@ -110,6 +112,7 @@ internal sealed class InvariantSet
     public void Sent(SimulatedNode node, PeerMessage message)
     {
         _requestNumbers.Sent(node, message);
+        if (message is SnapshotChunk { Offset: 0 } && node.Snapshot?.References is not null) Coverage.Values.ExpandedTransfers++;
         if (message is not Consensus(var raft)) return;
         foreach (var invariant in _all) invariant.Sent(node, raft);
     }

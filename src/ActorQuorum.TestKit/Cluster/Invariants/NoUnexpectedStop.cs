@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Disk;
@@ -9,7 +10,10 @@ internal sealed class NoUnexpectedStop : ClusterInvariant
 {
     public void Check(SimulatedNode node)
     {
-        if (node.Failure is SharingViolationException or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
+        if (node.Failure is SharingViolationException or ValueUnavailableException
+            or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
+        {
             Require(false, $"{node.Name} stopped itself: {node.Failure}");
+        }
     }
 }

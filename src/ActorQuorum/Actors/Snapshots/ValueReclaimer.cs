@@ -29,12 +29,15 @@ internal sealed class ValueReclaimer(NodeContext context, NodeSetup node, Snapsh
     /// <summary>A 64th of a file: 1 MiB by default. Less garbage is not worth a pass.</summary>
     private long SmallBytes => values.Options.FileBytes / 64;
 
+    /// <summary>Four batches of values: 1 MiB by default.</summary>
+    private long StepBytes => 4L * values.Options.BatchBytes;
+
     public void Continue()
     {
         if (!_isBusy && context.Now >= _nextLook) Look();
         if (_isBusy || _pass is not { } pass || !_rate.HasCapacity(context.Now)) return;
         var spentBytes = 0L;
-        Run(() => spentBytes = pass.Advance(() => node.View.State.View.Index, SnapshotDisk.PieceBytes), () =>
+        Run(() => spentBytes = pass.Advance(() => node.View.State.View.Index, StepBytes), () =>
         {
             _rate.Spend(spentBytes);
             if (pass.IsFinished) End(pass);

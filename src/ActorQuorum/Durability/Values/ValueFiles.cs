@@ -30,7 +30,8 @@ internal sealed record ValueFile(int Number, IFile? Handle)
 /// </summary>
 internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposable
 {
-    private const string Suffix = ".val";
+    public const string Suffix = ".val";
+
     private const int Digits = 10;
 
     private readonly ConcurrentDictionary<int, ValueFile> _files = new();

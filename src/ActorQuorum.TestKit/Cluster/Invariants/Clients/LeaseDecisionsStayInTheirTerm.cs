@@ -20,7 +20,7 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
         if (!_leaderships.TryGetValue(node.Number, out var leadership) || leadership.Term != core.Term)
             _leaderships[node.Number] = leadership = new(core.Term, now);
         if (input is not Propose { RequestId: < 0 } propose || ReadTimes(propose.Payload) is not { } times) return;
-        if (core.Log.LastIndex == core.Log.BaseIndex || !core.Log[core.Log.LastIndex].Payload.Equals(propose.Payload))
+        if (core.Log.LastIndex == core.Log.BaseIndex || !node.GetEntry(core.Log.LastIndex).Payload.Equals(propose.Payload))
         {
             if (propose.OnlyInTerm != core.Term) coverage.StaleLeaseDecisions++;
             return;

@@ -29,7 +29,7 @@ internal sealed class FeaturesWaitForAll(IReadOnlyList<SimulatedNode> nodes, Com
         if (core.Role != Role.Leader) return;
         for (var index = Math.Max(before.LastIndex + 1, core.Log.FirstIndex); index <= core.Log.LastIndex; index++)
         {
-            var entry = core.Log[index];
+            var entry = node.GetEntry(index);
             if (entry.Term != core.Term) continue;
             if (entry.Kind == EntryKind.FeatureLevel) CheckRaise(node, FeatureLevel.Decode(entry.Payload.Span));
             else if (entry.Kind == EntryKind.Command) CheckCommand(node, entry);

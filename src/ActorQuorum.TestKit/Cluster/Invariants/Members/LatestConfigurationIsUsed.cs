@@ -21,12 +21,12 @@ internal sealed class LatestConfigurationIsUsed : ClusterInvariant
         // Compare only uncommitted configurations with the log. A committed configuration may have come from a snapshot.
         if (index > core.CommitIndex)
             Require(
-                log[index].Kind == EntryKind.Configuration && log[index].Payload.Span.SequenceEqual(core.Membership.Encode()),
+                node.GetEntry(index) is { Kind: EntryKind.Configuration } used && used.Payload.Span.SequenceEqual(core.Membership.Encode()),
                 $"{node.Name} uses a configuration at {index} ({Majority.Describe(core.Membership)}) that is not in its log");
         var checkedIndex = now.Generation == last.Generation ? last.LastIndex : log.BaseIndex;
         for (var later = Math.Max(index, checkedIndex) + 1; later <= log.LastIndex; later++)
             Require(
-                later <= log.BaseIndex || log[later].Kind != EntryKind.Configuration,
+                later <= log.BaseIndex || node.GetEntry(later).Kind != EntryKind.Configuration,
                 $"{node.Name} uses the configuration at {index}, but its log has a later one at {later}");
     }
 

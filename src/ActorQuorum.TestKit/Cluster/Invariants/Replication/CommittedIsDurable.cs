@@ -25,7 +25,7 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
             Require(
                 node.Core.Log.FirstIndex <= _committed.Count + 1,
                 $"{node.Name} has a snapshot up to entry {node.Core.Log.BaseIndex}, but only {_committed.Count} entries are committed");
-            var entry = node.Core.Log[_committed.Count + 1];
+            var entry = node.GetEntry(_committed.Count + 1);
             SortedSet<MemberId> holders = [.. nodes.Where(other => Holds(other, entry)).Select(other => other.Id)];
 
             // Use the configuration from before this step, because this commit may have made the leader append a new configuration.

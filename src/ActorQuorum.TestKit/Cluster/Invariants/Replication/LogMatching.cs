@@ -17,7 +17,7 @@ internal sealed class LogMatching : ClusterInvariant
         var from = log.Generation == before.Generation ? before.LastIndex : before.CommitIndex;
         for (var index = Math.Max(from + 1, log.FirstIndex); index <= log.LastIndex; index++)
         {
-            var entry = log[index];
+            var entry = node.GetEntry(index);
             var previousTerm = log.TermAt(index - 1);
             if (_known.TryAdd((index, entry.Term), (previousTerm, entry.Payload))) continue;
             var known = _known[(index, entry.Term)];

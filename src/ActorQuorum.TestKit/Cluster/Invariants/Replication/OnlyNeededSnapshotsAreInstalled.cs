@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>
 /// Raft figure 13: a follower installs a snapshot only if the leader of its term sent it, and only if its log lacks the snapshot's last
-/// entry. Otherwise it could discard entries that it has acknowledged.
+/// entry. Otherwise it could discard entries that it has acknowledged. The exception is a follower that a damaged value blocks.
 /// </summary>
 internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) : ClusterInvariant
 {
@@ -13,10 +13,16 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
-        if (input is not SnapshotArrived(_, var term, var snapshot)) return;
+        if (input is not SnapshotArrived(_, var term, var snapshot) arrived) return;
         var log = node.Core.Log;
         var hasEntry = snapshot.Index <= log.BaseIndex || (snapshot.Index <= log.LastIndex && log.TermAt(snapshot.Index) == snapshot.Term);
         if (!hasEntry && term >= node.Core.Term) return;
+        if (arrived.IsNeededToApply && node.Values.WasDamaged && term >= node.Core.Term && snapshot.Index > node.AppliedIndex)
+        {
+            coverage.Values.SnapshotsForBlockedNodes++;
+            return;
+        }
+
         coverage.UnneededSnapshots++;
         _receivedUnneeded.Add(node.Number);
     }

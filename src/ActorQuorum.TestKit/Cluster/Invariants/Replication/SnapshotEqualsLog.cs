@@ -1,6 +1,8 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Invariants;
@@ -10,10 +12,11 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 /// <summary>
 /// Raft §7: a snapshot is equivalent to the log that it replaces. Every new snapshot is read back and compared with a store built
 /// by replaying the committed entries. The snapshot's configuration, including any outgoing voters, must also match the log.
+/// A snapshot with references is read in both of its forms, and again after each restart: all its values must survive a crash.
 /// </summary>
 internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
-    private readonly SortedDictionary<int, string> _seen = [];
+    private readonly SortedDictionary<int, SnapshotFile> _seen = [];
     private readonly SortedDictionary<long, ExpectedState> _expected = [];
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
@@ -28,9 +31,11 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
 
     public void CheckNewSnapshot(SimulatedNode node)
     {
-        if (node.Snapshot is not { } snapshot || _seen.GetValueOrDefault(node.Number) == snapshot.Path) return;
-        _seen[node.Number] = snapshot.Path;
-        coverage.Snapshots++;
+        if (node.Snapshot is not { } snapshot) return;
+        var seen = _seen.GetValueOrDefault(node.Number);
+        if (seen?.Path == snapshot.Path && seen.References == snapshot.References) return;
+        _seen[node.Number] = snapshot;
+        if (seen?.Path != snapshot.Path) coverage.Snapshots++;
         Check(node, snapshot);
     }
 
@@ -62,26 +67,51 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         Require(
             metadata.Term == term,
             $"{node.Name} has a snapshot up to entry {metadata.Index} of term {metadata.Term}, but the committed term is {term}");
-        var restored = new KeyValueStore();
-        using (var reader = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: true))
+        AddProcessors(node.Builder);
+        var expected = ExpectedAt(metadata.Index);
+        foreach (var digest in ReadDigests(node, snapshot))
         {
-            var restore = restored.BeginRestore();
-            restore.Read(reader);
-            reader.Finish();
-            restore.Install();
-            DamagedValue.Repair(restored);
+            Require(
+                digest == expected.Digest,
+                $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
         }
 
-        AddProcessors(node.Builder);
-        var (expected, digest) = (ExpectedAt(metadata.Index), ContentDigest.Compute(restored.View));
-        Require(
-            digest == expected.Digest,
-            $"{node.Name} has a snapshot up to entry {metadata.Index} with the state {digest}, but the log gives {expected.Digest}");
         if (metadata.Index <= _inheritedIndex) return;
         var actual = Convert.ToHexString(metadata.Encode());
         Require(
             actual == expected.Metadata,
             $"{node.Name} has a snapshot up to entry {metadata.Index} with metadata {actual}, but the log gives {expected.Metadata}");
+    }
+
+    /// <summary>Returns no digest if a fault has damaged one of the snapshot's values.</summary>
+    private string[] ReadDigests(SimulatedNode node, SnapshotFile snapshot)
+    {
+        if (snapshot.References is null) return [ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values: null)];
+        coverage.Values.SnapshotsWithReferences++;
+        using var values = node.Values.Open();
+        if (node.Values.FindUnreadable(snapshot) is not { } location)
+        {
+            var stored = ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values);
+            return [stored, ReadDigest(node, new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values), values: null)];
+        }
+
+        if (node.Values.WasDamagedAt(location)) return [];
+        throw new GuaranteeViolationException(
+            "SnapshotKeepsItsValues", $"{snapshot.Path} of {node.Name} refers to a lost value in {values.Files.Describe(location)}");
+    }
+
+    private string ReadDigest(SimulatedNode node, IFile file, ValueStore? values)
+    {
+        var restored = new KeyValueStore();
+        using var reader = new SnapshotReader(file, node.Snapshot!.Path, withHash: true);
+        var restore = restored.BeginRestore();
+        SnapshotFile.ReadState(reader, restore, values, []);
+        restore.Install();
+        Require(
+            !reader.Header.HasReferences || restored.Level >= FeatureLevel.ValueFiles,
+            $"{node.Name} has a snapshot with references at feature level {restored.Level}");
+        DamagedValue.Repair(restored);
+        return ContentDigest.Compute(restored.View);
     }
 
     /// <summary>

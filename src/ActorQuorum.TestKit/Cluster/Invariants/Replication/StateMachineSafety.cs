@@ -13,7 +13,7 @@ internal sealed class StateMachineSafety(CommittedIsDurable committed) : Cluster
         var core = node.Core;
         for (var index = Math.Max(before.CommitIndex + 1, core.Log.FirstIndex); index <= core.CommitIndex; index++)
         {
-            var entry = core.Log[index];
+            var entry = node.GetEntry(index);
             if (index > _first.Count)
             {
                 Require(
