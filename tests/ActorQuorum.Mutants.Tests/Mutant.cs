@@ -49,6 +49,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
 
     public bool Compacts { get; init; }
 
+    /// <summary>Whether the limits are so small that values move to files, and entries are read back from the log.</summary>
+    public bool ValueFiles { get; init; }
+
     /// <summary>The names of the faults to inject. If empty, all faults are enabled.</summary>
     public ImmutableArray<string> Faults { get; init; } = [];
 

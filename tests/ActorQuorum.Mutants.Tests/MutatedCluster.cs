@@ -84,6 +84,7 @@ internal sealed class MutatedCluster
             _optionsType.GetProperty("Snapshots")!.SetValue(options, _mutant.Snapshots);
             _optionsType.GetProperty("Leases")!.SetValue(options, _mutant.Leases);
             _optionsType.GetProperty("Upgrades", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, _mutant.Upgrades);
+            _optionsType.GetProperty("ValueFiles", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, _mutant.ValueFiles);
         }
 
         return options;

@@ -97,8 +97,7 @@ internal sealed class SimulatedWatcher
 
         if (!CanLoad(watch))
         {
-            watch.Next = _nextRevision;
-            _cluster.Simulation.After(s_maxGap, () => ReadLater(watch));
+            _reconnectAt = _cluster.Now;
             return;
         }
 
@@ -110,7 +109,7 @@ internal sealed class SimulatedWatcher
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
     }
 
-    /// <summary>Returns false if a value must be healed first.</summary>
+    /// <summary>Returns false if a value is damaged. The watch must then resume, possibly on another member.</summary>
     private bool CanLoad(Watch watch)
     {
         try

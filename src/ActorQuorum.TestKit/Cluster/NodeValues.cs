@@ -33,6 +33,8 @@ internal sealed class NodeValues(SimulatedNode node)
         }
     }
 
+    private IEnumerable<KeyVersion> Unreadable => Stored.Where(version => !IsReadable(Store!, version.Reference!.Value));
+
     public void RecordDamage(string path) => _damagedFiles.Add(ValueFiles.ParseNumber(Path.GetFileName(path))!.Value);
 
     public bool WasDamagedAt(long location) => _damagedFiles.Contains(ValueFiles.GetNumber(location));
@@ -63,7 +65,10 @@ internal sealed class NodeValues(SimulatedNode node)
     {
         if (Store is not { } store) return null;
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
-        var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Sum(file => file.Length);
+
+        // A compacted value that is kept for a slow watch cannot be healed, so its file stays.
+        var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
+        var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
         var usedBytes = Stored.Sum(version => version.ValueLength);
         return sizeBytes > (2 * usedBytes) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
@@ -73,6 +78,9 @@ internal sealed class NodeValues(SimulatedNode node)
     private static bool IsReadable(ValueStore store, ValueReference value) =>
         store.Files.Read(value.Location, value.Crc, new byte[value.Length]) is null;
 
-    private long? FindUnreadable() =>
-        Stored.FirstOrDefault(version => !IsReadable(Store!, version.Reference!.Value))?.Reference!.Value.Location;
+    private long? FindUnreadable() => Unreadable.FirstOrDefault(IsInUse)?.Reference!.Value.Location;
+
+    private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
+        && (version.ModRevision > view.Compacted
+            || (view.Index.TryFind(version.Key, view.Compacted, out var oldest) && oldest.Newest == version));
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
@@ -17,6 +18,10 @@ internal sealed class ValueDamageFault(
         if (cluster.Nodes.Any(other => other != node && other.Values.HasDamage)) return;
         cluster.TraceFault($"value files of {node.Name} are damaged");
         cluster.Invariants.Recorder?.FaultInjected("damage-values", node);
+
+        // Without copies, the node stays blocked until the others have compacted the value. It then needs a snapshot.
+        if (random.Below(2) == 0)
+            actions.BeginNetworkFault(() => cluster.Network.Drop = message => message.Kind == nameof(ValueReply), duration * 2);
         var isStopped = random.Below(2) == 0;
         if (random.Below(2) == 0) FlipBits(store);
         else if (!isStopped) Truncate(ListFiles().SkipLast(1));
