@@ -120,9 +120,9 @@ public sealed class SnapshotFormatTests
     {
         byte[] newer = _whole.ToArray();
         int head = BinaryPrimitives.ReadInt32LittleEndian(newer.AsSpan(12));
-        newer[8] = 2;
+        newer[8] = 99;
         BinaryPrimitives.WriteUInt32LittleEndian(newer.AsSpan(head - 4), Crc32C.Append(0, newer.AsSpan(0, head - 4)));
-        Should.Throw<NewerFormatException>(() => Read(newer, out _)).Message.ShouldContain("has format 2");
+        Should.Throw<NewerFormatException>(() => Read(newer, out _)).Message.ShouldContain("has format 99");
     }
 
     [Fact]
