@@ -10,6 +10,8 @@ internal static class Shortcuts
     {
         ["abandoned attempt reported as having no effect"] = 17,
         ["acknowledgement of entries that were not verified"] = 7,
+        ["blocked node ignores the snapshot that it asked for"] = 7,
+        ["checksum of a value not verified"] = 3,
         ["commit index beyond the last matching entry"] = 7,
         ["configuration not rolled back with its entry"] = 12,
         ["constant election: epoch lost on restart"] = 6,
@@ -21,6 +23,8 @@ internal static class Shortcuts
         ["damage to durable records mistaken for a torn tail"] = 6,
         ["disk acknowledgement outlives a truncation"] = 7,
         ["entries from a stale leader accepted"] = 6,
+        ["entry from the disk used after a truncation"] = 200,
+        ["imported values reclaimed before their snapshot is installed"] = 11,
         ["keep-alive answered before the leadership is confirmed"] = 6,
         ["keep-alive answered while the log gives the lease less time"] = 7,
         ["lease renewed after its expiry was proposed"] = 25,

@@ -268,6 +268,9 @@ public sealed partial class SimulatedNode
     internal void Crash(CrashMode mode)
     {
         _process?.Crash();
+
+        // A watch could otherwise keep trying to read from the closed files.
+        if (Values.Store is { Files.IsEmpty: false }) Watches.Stop();
         _storage?.Dispose();
         _network.Disconnect(Id);
         if (mode is CrashMode.Tear or CrashMode.Sectors && Disk.HasUnflushedBytes(ValueDirectory)) _invariants.Coverage.Values.TornFiles++;

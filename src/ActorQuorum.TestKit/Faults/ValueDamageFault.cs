@@ -1,3 +1,4 @@
+using System.Text;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
@@ -11,48 +12,83 @@ internal sealed class ValueDamageFault(
 {
     private const int MaxFlips = 8;
 
+    /// <summary>No client uses this key. The clients overwrite their values too soon for a write to need one from the disk.</summary>
+    private const string Key = "fragile";
+    private const string Value = "a value that is too large to stay in memory";
+
+    private static readonly TimeSpan s_writeTime = TimeSpan.FromSeconds(1);
+
     public void Begin(TimeSpan duration)
     {
-        if (node.Values.Store is not { Files.IsEmpty: false } store || !node.IsRunning || actions.IsDown(node)) return;
-        if (cluster.Members.Count <= 2 || !cluster.HasHealthyMembers) return;
-        if (cluster.Nodes.Any(other => other != node && other.Values.HasDamage)) return;
-        cluster.TraceFault($"value files of {node.Name} are damaged");
-        cluster.Invariants.Recorder?.FaultInjected("damage-values", node);
-
-        // Without copies, the node stays blocked until the others have compacted the value. It then needs a snapshot.
-        if (random.Below(2) == 0)
-            actions.BeginNetworkFault(() => cluster.Network.Drop = message => message.Kind == nameof(ValueReply), duration * 2);
-        var isStopped = random.Below(2) == 0;
-        if (random.Below(2) == 0) FlipBits(store);
-        else if (!isStopped) Truncate(ListFiles().SkipLast(1));
-        else
+        if (random.Below(3) > 0)
         {
-            actions.StopForMaintenance(node);
-            if (random.Below(2) == 0) Truncate(ListFiles());
-            else Delete();
+            DamageFiles(duration);
+            return;
         }
 
-        if (!isStopped) return;
-        if (node.HasProcess) actions.StopForMaintenance(node);
+        cluster.Put(node, Key, Value);
+        after(s_writeTime, () => BlockWrite(duration));
+    }
+
+    private bool TryBegin()
+    {
+        if (node.Values.Store is not { Files.IsEmpty: false } || !node.IsRunning || actions.IsDown(node)) return false;
+        if (cluster.Members.Count <= 2 || !cluster.HasHealthyMembers) return false;
+        if (cluster.Nodes.Any(other => other != node && other.Values.HasDamage)) return false;
+        cluster.TraceFault($"value files of {node.Name} are damaged");
+        cluster.Invariants.Recorder?.FaultInjected("damage-values", node);
+        return true;
+    }
+
+    /// <summary>
+    /// Damages a value and then compares it in a write. Mostly no copy arrives until the others have compacted the value, so that the
+    /// node needs a snapshot.
+    /// </summary>
+    private void BlockWrite(TimeSpan duration)
+    {
+        if (!TryBegin()) return;
+        if (node.Values.Stored.FirstOrDefault(version => Encoding.UTF8.GetString(version.Key) == Key) is { } stored) FlipBit(stored);
+        if (random.Below(4) > 0)
+            actions.BeginNetworkFault(() => cluster.Network.Drop = message => message.Kind == nameof(ValueReply), duration);
+        cluster.CompareAndSet(node, Key, Value, Value);
+    }
+
+    private void DamageFiles(TimeSpan duration)
+    {
+        if (!TryBegin()) return;
+        var isStopped = random.Below(2) == 0;
+        var flipsBits = random.Below(2) == 0;
+        if (flipsBits) FlipBits();
+        if (!isStopped)
+        {
+            if (!flipsBits) Truncate(ListFiles().SkipLast(1));
+            return;
+        }
+
+        actions.StopForMaintenance(node);
+        if (!flipsBits && random.Below(2) == 0) Truncate(ListFiles());
+        else if (!flipsBits) Delete();
         after(duration, () => actions.StartNode(node));
     }
 
     private IReadOnlyList<(string Path, int Length)> ListFiles() => node.Disk.FilesUnder(node.ValueDirectory);
 
-    /// <summary>Half of the faults choose among the newest values, because only those can block a write.</summary>
-    private void FlipBits(ValueStore store)
+    /// <summary>Half of the faults choose among the newest values, because the clients read only those.</summary>
+    private void FlipBits()
     {
-        var versions = random.Below(2) == 0 ? node.Values.Stored : node.Values.Stored.DistinctBy(version => version.Key);
-        var (values, lengths) = (versions.Select(version => version.Reference!.Value).ToList(), ListFiles().ToDictionary());
-        for (var flips = 1 + random.Below(MaxFlips); flips > 0 && values.Count > 0; flips--)
-        {
-            var value = values[(int)random.Below(values.Count)];
-            var path = store.Files.GetPath(ValueFiles.GetNumber(value.Location));
-            var offset = (uint)value.Location + random.Below(value.Length);
-            if (offset >= lengths.GetValueOrDefault(path)) continue;
-            node.Disk.FlipBit(path, offset, (int)random.Below(8));
-            Record(path);
-        }
+        var versions = (random.Below(2) == 0 ? node.Values.Stored : node.Values.Stored.DistinctBy(version => version.Key)).ToList();
+        for (var flips = 1 + random.Below(MaxFlips); flips > 0 && versions.Count > 0; flips--)
+            FlipBit(versions[(int)random.Below(versions.Count)]);
+    }
+
+    private void FlipBit(StoredValue value)
+    {
+        var location = value.Reference!.Value.Location;
+        var path = node.Values.Store!.Files.GetPath(ValueFiles.GetNumber(location));
+        var offset = (uint)location + random.Below(value.ValueLength);
+        if (!ListFiles().Any(file => file.Path == path && offset < file.Length)) return;
+        node.Disk.FlipBit(path, offset, (int)random.Below(8));
+        Record(path);
     }
 
     /// <remarks>Do not pass a file that is being written. Unlike a real file, a simulated one would continue at its new end.</remarks>

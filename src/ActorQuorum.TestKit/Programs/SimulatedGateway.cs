@@ -81,8 +81,9 @@ internal sealed class SimulatedGateway(ProgramSet programs, NodeClock clock, Sim
         var next = watch.MoveNextAsync().AsTask();
         await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
 
-        // A real node waits for a damaged value to be healed, and does not refuse the watch.
-        return !next.IsCanceled && next.Exception?.InnerException is not QuorumException { Error: QuorumError.Refused } && await next;
+        // A damaged value, or the crash of a node with value files, ends the connection.
+        var hasEnded = next.Exception?.InnerException is QuorumException { Error: QuorumError.Refused or QuorumError.Stopped };
+        return !next.IsCanceled && !hasEnded && await next;
     }
 
     private SimulatedNode? Connect()

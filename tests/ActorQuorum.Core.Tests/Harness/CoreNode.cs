@@ -69,6 +69,9 @@ internal sealed class CoreNode
 
     public List<ReadReady> Reads { get; } = [];
 
+    /// <summary>The entries that the core has asked the disk for. <see cref="AnswerReads"/> supplies them.</summary>
+    public List<LogRead> LogReads { get; } = [];
+
     public List<RoleChange> RoleChanges { get; } = [];
 
     public List<ChangeDone> ChangesDone { get; } = [];
@@ -100,6 +103,7 @@ internal sealed class CoreNode
         Accepted.AddRange(effects.Accepted);
         Refused.AddRange(effects.Refused.Select(r => r.RequestId));
         Reads.AddRange(effects.Reads);
+        LogReads.AddRange(effects.LogReads);
         RoleChanges.AddRange(effects.RoleChanges);
         ChangesDone.AddRange(effects.ChangesDone);
         ChangesRefused.AddRange(effects.ChangesRefused);
@@ -197,6 +201,14 @@ internal sealed class CoreNode
         DurableIndex.ShouldBe(persist.LastIndex, "a batch must report the last index of the resulting log");
         _cluster.Send(this, persist.OnceDurable);
         return new(persist.LastIndex, persist.Generation, persist.Sequence);
+    }
+
+    public void AnswerReads()
+    {
+        RaftInput[] answers =
+            [.. LogReads.Select(r => new EntriesRead(r.Reader, [.. Entries.Where(e => e.Index >= r.From && e.Index <= r.Last)]))];
+        LogReads.Clear();
+        Turn(answers);
     }
 
     public void Sync()

@@ -44,6 +44,24 @@ public sealed class SnapshotTests
         node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(6);
     }
 
+    [Theory]
+    [InlineData(5, false)]
+    [InlineData(6, true)]
+    public void A_blocked_node_installs_a_snapshot_beyond_its_applied_entries_and_keeps_its_log(long index, bool isInstalled)
+    {
+        var node = Follower();
+        node.Receive(node.Peer(2).Appends(1, 6, 1, [1, 1], commit: 5));
+        node.Sync();
+        var arrived = Arrived(node, index, 1) with { IsNeededToApply = true };
+        node.Core.Step(node.Cluster.Now, arrived);
+        (node.Core.EndTurn().InstallSnapshot is not null).ShouldBe(isInstalled);
+        node.Core.BeginTurn();
+        if (isInstalled) node.Turn(new SnapshotInstalled(arrived.Metadata));
+        node.Core.AppliedIndex.ShouldBe(index);
+        node.Core.Log.LastIndex.ShouldBe(8);
+        node.Core.CanVote.ShouldBeTrue();
+    }
+
     [Fact]
     public void A_snapshot_from_an_old_term_is_ignored()
     {

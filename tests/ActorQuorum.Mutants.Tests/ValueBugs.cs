@@ -1,0 +1,38 @@
+using System.Collections.Immutable;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Mutants.Tests;
+
+/// <summary>Bugs in the code that keeps values and entries on the disk.</summary>
+public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
+{
+    private const string Snapshots = "src/ActorQuorum/Actors/Snapshots/";
+    private const string State = "src/ActorQuorum/StateMachine/";
+
+    private static readonly ImmutableArray<Mutant> All =
+    [
+        Bug("values not flushed before their snapshot", ["PowerLoss", "InterruptedReclaim"],
+            new Edit(Snapshots + "SnapshotTaker.cs", "node.Store.Values!.Writer.Flush();", "{ }")),
+        Bug("value file deleted while a snapshot refers to it", ["Crash", "InterruptedReclaim"],
+            new Edit(Snapshots + "ValueReclaimer.cs", "!disk.Snapshots.RefersTo(file.Number)", "true")),
+        Bug("checksum of a value not verified", ["DamageValues"],
+            new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& Crc32C.Append(0, into) == crc", "")),
+        Bug("old versions skipped when space is reclaimed", ["Crash"],
+            new Edit(State + "Index/ValueScan.cs", "version = version.Older", "version = null")),
+        Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
+            new Edit(State + "ValueImport.cs", "holdsFiles: true", "holdsFiles: false")),
+        Bug("entry from the disk used after a truncation", ["Crash", "Partition", "StraySnapshot"],
+            new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", "")),
+        Bug("blocked node ignores the snapshot that it asked for", ["DamageValues"],
+            new Edit(Snapshots + "SnapshotReceiver.cs", "node.Store.Values?.Blocking is not null", "false")),
+    ];
+
+    public static TheoryData<string> Names => GetNames(All);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
+
+    private static Mutant Bug(string name, ImmutableArray<string> faults, Edit edit) =>
+        new(name, edit) { Nodes = 3, Seconds = 10, Faults = faults, ValueFiles = true, Compacts = true, Snapshots = true };
+}
