@@ -4,7 +4,7 @@ using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>What a member asks for, accepts and supplies.</summary>
+/// <summary>The requests and replies that heal a damaged value.</summary>
 public sealed class ValueExchangeTests
 {
     private static readonly byte[] s_value = Encoding.UTF8.GetBytes(ValueRig.Text("a"));
