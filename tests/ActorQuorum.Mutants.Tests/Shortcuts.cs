@@ -23,7 +23,7 @@ internal static class Shortcuts
         ["damage to durable records mistaken for a torn tail"] = 6,
         ["disk acknowledgement outlives a truncation"] = 7,
         ["entries from a stale leader accepted"] = 6,
-        ["entry from the disk used after a truncation"] = 200,
+        ["entry from the disk used after a truncation"] = 82,
         ["imported values reclaimed before their snapshot is installed"] = 11,
         ["keep-alive answered before the leadership is confirmed"] = 6,
         ["keep-alive answered while the log gives the lease less time"] = 7,

@@ -21,8 +21,9 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(State + "Index/ValueScan.cs", "version = version.Older", "version = null")),
         Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
             new Edit(State + "ValueImport.cs", "holdsFiles: true", "holdsFiles: false")),
-        Bug("entry from the disk used after a truncation", ["Crash", "Partition", "StraySnapshot"],
-            new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", "")),
+        Bug("entry from the disk used after a truncation", ["Partition", "Delay", "Loss", "OneWayCut", "HandOver"],
+            new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", ""))
+            with { Nodes = 5, Seconds = 20 },
         Bug("blocked node ignores the snapshot that it asked for", ["DamageValues"],
             new Edit(Snapshots + "SnapshotReceiver.cs", "node.Store.Values?.Blocking is not null", "false")),
     ];

@@ -1,0 +1,35 @@
+using ActorQuorum.TestKit.Faults;
+using ActorQuorum.TestKit.Invariants;
+
+namespace ActorQuorum.TestKit.Tests.Simulation;
+
+public sealed class ValueFileTests
+{
+    private const int MaxSeeds = 100;
+
+    [Fact]
+    public void A_range_of_seeds_reaches_each_path_of_the_values_on_disk()
+    {
+        var counts = new ValueCounts();
+        for (var seed = 1UL; seed <= MaxSeeds && FindMissed(counts).Any(); seed++)
+        {
+            counts.Add(new SimulationRun(new()
+            {
+                Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), ValueFiles = true, Compacts = true, Snapshots = true,
+                Faults =
+                [
+                    FaultKind.DamageValues, FaultKind.InterruptedReclaim, FaultKind.PowerLoss, FaultKind.FlushFailure, FaultKind.FullDisk,
+                ],
+            }).Execute().Coverage.Values);
+        }
+
+        FindMissed(counts).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void About_a_third_of_the_seeds_have_value_files() =>
+        Enumerable.Range(1, 300).Count(seed => RandomSettings.ChoosesValueFiles((ulong)seed)).ShouldBeInRange(75, 125);
+
+    private static IEnumerable<string> FindMissed(ValueCounts counts) =>
+        typeof(ValueCounts).GetProperties().Where(count => count.GetValue(counts) is 0L).Select(count => count.Name);
+}
