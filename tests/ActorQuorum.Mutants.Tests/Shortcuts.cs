@@ -28,6 +28,8 @@ internal static class Shortcuts
         ["keep-alive answered before the leadership is confirmed"] = 6,
         ["keep-alive answered while the log gives the lease less time"] = 7,
         ["lease renewed after its expiry was proposed"] = 25,
+        ["level raised without a member that cannot be reached"] = 4,
+        ["level raised without an older member"] = 10,
         ["matching entries truncated"] = 10,
         ["membership changed before the leader commits an entry in its term"] = 4,
         ["new majority alone elects a leader during joint consensus"] = 10,
