@@ -37,3 +37,6 @@ internal sealed record ValuesMoved
 {
     public static ValuesMoved Instance { get; } = new();
 }
+
+/// <summary>An applied entry cannot be read from the log, so a snapshot must replace it.</summary>
+internal sealed record SnapshotNeeded(long Index);

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine;
@@ -18,6 +19,9 @@ internal sealed partial class KeyValueStore
     /// <summary>The limit for the state together with its values on the disk.</summary>
     public long DiskQuotaBytes { get; init; } = long.MaxValue;
 
+    /// <summary>The quota of members that keep all values in memory. Until they are upgraded, the leader must compact for them.</summary>
+    public long FormerQuotaBytes { get; init; } = long.MaxValue;
+
     /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>
     public long? DiskRoomBytes { get; set; }
 
@@ -34,6 +38,7 @@ internal sealed partial class KeyValueStore
             var (sizes, sizeBytes) = (_index.Sizes, SizeBytes + _index.Sizes.DiskBytes);
             var room = sizes.DiskBytes - sizes.LatestDiskBytes >= MinDiskGainBytes ? DiskRoomBytes : null;
             var limit = room < DiskQuotaBytes - sizeBytes ? sizeBytes + room.Value : DiskQuotaBytes;
+            if (_level < FeatureLevel.ValueFiles) limit = Math.Min(limit, FormerQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
         }
     }

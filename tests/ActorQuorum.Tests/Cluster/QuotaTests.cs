@@ -7,7 +7,9 @@ public sealed class QuotaTests
     private const int QuotaBytes = 1 << 20;
     private static readonly string s_value = new('v', 5_000);
 
-    private readonly SimulatedCluster _cluster = new(3, seed: 21, node => node with { Log = node.Log with { QuotaBytes = QuotaBytes } });
+    // The values stay in memory, so that a few hundred of them fill the quota.
+    private readonly SimulatedCluster _cluster =
+        new(3, seed: 21, node => node with { Log = node.Log with { QuotaBytes = QuotaBytes, InlineBytes = s_value.Length } });
 
     [Fact]
     public void Overwriting_a_key_never_reaches_the_quota()

@@ -49,7 +49,7 @@ internal sealed class EntryReader(NodeContext context, NodeSetup node)
                 "{Node} cannot read entry {Index} from its log, so it will send a snapshot instead. Check the disk. {Reason}",
                 node.Name, read.From, damage.Message);
             context.Election.Tell(new EntryUnusable(read.From));
-            context.Storage.Tell(SnapshotRequested.Instance);
+            context.Storage.Tell(new SnapshotNeeded(read.From));
             return [];
         }
     }

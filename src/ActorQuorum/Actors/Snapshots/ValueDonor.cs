@@ -1,4 +1,3 @@
-using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;

@@ -1,4 +1,3 @@
-using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Core.Raft;
@@ -70,7 +69,13 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
     {
         List<MemberId> others = [.. node.View.Members.Select(member => member.Id).Where(id => id != node.Self)];
         var donors = others.FindAll(id => node.GetSupportedLevel(id) >= FeatureLevel.ValueFiles);
-        if (donors.Count == 0 && others.Count > 0) return;
+        if (donors.Count == 0 && others.Count > 0)
+        {
+            // Members with an older release supply no values, but one of them can lead.
+            if (values.Blocking is not null && node.View.Core.Leader == node.Self && TryEscape()) context.Election.Tell(HandOver.Instance);
+            return;
+        }
+
         foreach (var attempt in attempts.Where(attempt => donors.TrueForAll(attempt.RefusedBy.Contains))) GiveUp(attempt);
         for (var i = 0; i < donors.Count; i++)
         {
@@ -106,14 +111,21 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
         var isBlocking = values.Blocking == attempt.Version;
         if (attempt.CompactedBy.IsNone) _log.Lost(attempt.Version, isBlocking);
         End(attempt, isHealed: false);
-        if (!isBlocking || attempt.CompactedBy.IsNone || context.Now < _nextEscape) return;
+        if (!isBlocking || attempt.CompactedBy.IsNone || !TryEscape()) return;
 
         // Another member is past the entry that needs the value, so its state can replace this one. Only a leader sends snapshots.
-        _nextEscape = context.Now + s_replyTimeout;
         var leader = node.View.Core.Leader;
         if (leader == node.Self) context.Election.Tell(new HandOver(attempt.CompactedBy));
         else if (node.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles)
             node.Peers.Send(leader, new SnapshotWanted(node.View.State.AppliedIndex + 1));
+    }
+
+    /// <summary>Allows one attempt a second to get around a blocking value.</summary>
+    private bool TryEscape()
+    {
+        if (context.Now < _nextEscape) return false;
+        _nextEscape = context.Now + s_replyTimeout;
+        return true;
     }
 
     private void End(Attempt attempt, bool isHealed)

@@ -54,7 +54,12 @@ internal sealed class ValueReclaimer(NodeContext context, NodeSetup node, Snapsh
         // A snapshot that is being written may have seen a value before it was moved.
         if (taker.DraftIndex is null && retired.Count > 0) DeleteOrRequestSnapshot(retired);
         if (_pass is null && context.Now >= _nextPass && IsWorthAPass(files.FindAll(file => file.State != ValueFileState.Retired)))
-            _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0);
+        {
+            _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0)
+            {
+                SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + SnapshotDisk.PieceBytes : 0,
+            };
+        }
     }
 
     private void DeleteOrRequestSnapshot(List<ValueFile> retired)

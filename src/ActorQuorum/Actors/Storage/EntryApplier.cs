@@ -37,7 +37,12 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     /// <summary>Ends when the value that blocks the current command is healed, or with false if no member has it.</summary>
     private Task<bool>? _healing;
 
-    public bool IsBlocked => _healing is not null;
+    /// <summary>
+    /// A refused command that no snapshot includes yet, or zero. A restart could still apply it, so its answer and all later entries wait.
+    /// </summary>
+    private long _refusedIndex;
+
+    public bool IsBlocked => _healing is not null || _refusedIndex > 0;
 
     private bool MustWait => _healing is { IsCompleted: false } || _store.Values?.New.IsFull == true;
 
@@ -49,6 +54,13 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
 
     public void Continue()
     {
+        if (_refusedIndex > 0)
+        {
+            if (!snapshots.Covers(_refusedIndex)) return;
+            _refusedIndex = 0;
+            Report();
+        }
+
         if (_toApply.Count == 0 || _isWorkerBusy || MustWait) return;
         ApplySlice();
         if (_store.BlockingValue is { } damaged) SetBlocking(damaged);
@@ -110,6 +122,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     /// <summary>Tells the NodeActor of the waits that have ended, and of anything that its duties must act on.</summary>
     public void Report(bool isPaused = false)
     {
+        if (_refusedIndex > 0) return;
         var (leases, waits) = (_store.TakeLeaseChanges(), waiters.TakeEnded(_appliedIndex));
         if (leases is not null || !waits.IsEmpty || isPaused) context.Node.Tell(new StateApplied(leases, waits, isPaused));
     }
@@ -140,7 +153,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
         if (!isLost || !snapshots.IsAlone || node.View.Members.Count > 1 || entry.Index <= node.Storage.RecoveredIndex)
             return _store.Continue();
         context.Election.Tell(new EntryUnusable(entry.Index));
-        snapshots.Request();
+        snapshots.Need(_refusedIndex = entry.Index);
         return _store.RefuseBlocked();
     }
 
@@ -155,6 +168,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
                 _toApply.Dequeue();
             }
 
+            if (_refusedIndex > 0) break;
             if (_toApply.Count == 0 || answerBytes >= AnswerBytesPerSlice || context.Now - startedAt >= s_sliceTime) break;
         }
 

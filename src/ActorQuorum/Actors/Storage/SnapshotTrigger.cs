@@ -15,6 +15,8 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 
     private const long MinGainBytes = 1 << 20;
 
+    private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(1);
+
     /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
     private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
 
@@ -27,14 +29,17 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     private bool _isCapturing;
     private bool _isRequested;
     private TimeSpan _notBefore;
+    private TimeSpan _retryAt;
+    private long _neededIndex;
 
     /// <summary>Whether the newest snapshot has values that are now elsewhere: it contains them, or refers to their former place.</summary>
     private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Index.Sizes.DiskBytes > 0;
     private long _capturedBytes = node.View.State.StoreBytes;
 
-    /// <summary>Whether a snapshot would free disk space, although the log may not have grown.</summary>
+    /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
     public bool IsWanted => node.Snapshots is not null && node.View.State is var state
-        && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes);
+        && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
+            || !Covers(_neededIndex));
 
     /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
     public bool IsAlone => _metadata.Membership.Members.Length == 1;
@@ -56,9 +61,18 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 
     public void Request() => _isRequested = true;
 
+    /// <summary>Asks for snapshots until one includes an applied entry.</summary>
+    public void Need(long index) => _neededIndex = Math.Max(_neededIndex, index);
+
+    public bool Covers(long index) => index <= (node.Snapshots?.Newest?.Header.Index ?? 0);
+
     public void OnValuesMoved() => _haveValuesMoved = true;
 
-    public void OnEnded(TimeSpan duration) => (_isCapturing, _notBefore) = (false, context.Now + (duration * PauseFactor));
+    public void OnEnded(TimeSpan duration)
+    {
+        (_isCapturing, _notBefore) = (false, context.Now + (duration * PauseFactor));
+        if (!Covers(_metadata.Index)) _retryAt = context.Now + s_pauseAfterFailure;
+    }
 
     public void Restart(SnapshotMetadata metadata)
     {
@@ -85,6 +99,6 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>
     private bool IsDue() =>
         (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
-            || IsWanted || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
+            || (IsWanted && context.Now >= _retryAt) || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
         && (context.Now >= _notBefore || (node.Snapshots is null && _bytesSince >= node.Store.QuotaBytes / 2));
 }

@@ -52,6 +52,7 @@ internal sealed class StorageActor : TurnActor
             case Inspection inspection: inspection.AddStorage(_writer.GatheringCount, _writer.WritingCount, _waiters.ReadCount); break;
             case SnapshotEnded(var duration): _snapshots.OnEnded(duration); break;
             case SnapshotRequested: _snapshots.Request(); break;
+            case SnapshotNeeded(var index): _snapshots.Need(index); break;
             case ValuesMoved: _snapshots.OnValuesMoved(); break;
             case InstallState install: _applier.Install(install); break;
             case StopStorage(var stopped):

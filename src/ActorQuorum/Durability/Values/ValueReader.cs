@@ -42,7 +42,7 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
             catch (ValueUnavailableException e) when (store is not null && e is { Problem: ValueProblem.Damaged, Value: { } value })
             {
                 var left = timeout - time.GetElapsedTime(startedAt);
-                if (left <= TimeSpan.Zero) throw TimedOut(e);
+                if (left <= TimeSpan.Zero || store.Damaged.Count == DamagedValues.MaxCount) throw TimedOut(e);
                 try
                 {
                     // If the value is no longer waiting, it was healed or given up just now. Another read shows which.

@@ -85,6 +85,7 @@ internal sealed partial class NodeInstance
         var machine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
         {
             QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
+            FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
             DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
         };
         var storage = NodeStorage.Open(services.Files, options, configured, services.Incarnations.Next, machine, isRestart);

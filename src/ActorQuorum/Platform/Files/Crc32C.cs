@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Platform.Files;
 
@@ -7,6 +8,8 @@ namespace ActorQuorum.Platform.Files;
 internal static class Crc32C
 {
     /// <summary>Updates the running checksum <paramref name="crc"/> with more bytes. Pass 0 to start a new checksum.</summary>
+    // Recovery checks the whole log before tiered compilation would optimize this method.
+    [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static uint Append(uint crc, ReadOnlySpan<byte> bytes)
     {
         crc = ~crc;

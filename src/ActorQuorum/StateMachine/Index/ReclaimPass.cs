@@ -25,6 +25,9 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     private ValueScan _scan = new();
     private bool _isMoving;
 
+    /// <summary>The space to leave for the snapshot without which the emptied files cannot be deleted.</summary>
+    public long SnapshotBytes { get; init; }
+
     public bool IsFinished { get; private set; }
 
     public int RetiredFiles { get; private set; }
@@ -65,7 +68,7 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     {
         Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
         var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
-        var roomBytes = Math.Min(limit, (values.Files.GetFreeBytes() - values.Options.ReserveBytes) / 2);
+        var roomBytes = Math.Min(limit, (values.Files.GetFreeBytes() - values.Options.ReserveBytes - SnapshotBytes) / 2);
         foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
         {
             var isWanted = GetUsedShare(file) <= MaxUsedShare || file.SizeBytes < mergesBelowBytes;

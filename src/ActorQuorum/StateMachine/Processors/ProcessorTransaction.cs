@@ -1,4 +1,6 @@
+using System.Collections;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.Stores;
 
@@ -85,20 +87,21 @@ public sealed class ProcessorTransaction
     /// <param name="range">The range of keys.</param>
     /// <param name="limit">The maximum number of keys to return.</param>
     /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
+    /// <remarks>A value is read from the disk when the list returns it, so a loop holds only one value in memory.</remarks>
     public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range, int limit = 1000)
     {
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         Charge();
-        var found = new List<KeyValuePair<Bytes, Bytes>>();
+        var found = new List<KeyVersion>();
         foreach (var slot in _index.Current.Scan(range.Interval))
         {
             if (found.Count == limit) break;
             Charge();
-            found.Add(new(new(slot.Key), Read(slot.Newest)));
+            found.Add(slot.Newest);
         }
 
-        return found;
+        return new LazyRange(found, this);
     }
 
     /// <summary>Counts the keys in a range.</summary>
@@ -152,5 +155,16 @@ public sealed class ProcessorTransaction
     {
         ExceededLimit = exceededLimit;
         throw new ProcessorException(exceededLimit);
+    }
+
+    private sealed class LazyRange(List<KeyVersion> versions, ProcessorTransaction owner) : IReadOnlyList<KeyValuePair<Bytes, Bytes>>
+    {
+        public int Count => versions.Count;
+
+        public KeyValuePair<Bytes, Bytes> this[int index] => new(new(versions[index].Key), owner.Read(versions[index]));
+
+        public IEnumerator<KeyValuePair<Bytes, Bytes>> GetEnumerator() => Enumerable.Range(0, Count).Select(at => this[at]).GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
     }
 }
