@@ -60,7 +60,7 @@ public sealed class QuotaTests
     {
         var cluster = new SimulatedCluster(3, seed: 21, node => node with
         {
-            Log = node.Log with { QuotaBytes = node.Name == "n1" ? QuotaBytes : 100 * QuotaBytes },
+            Log = node.Log with { QuotaBytes = node.Name == "n1" ? QuotaBytes : 100 * QuotaBytes, InlineBytes = s_value.Length },
         });
         var leader = cluster.RunUntilLeader();
         leader.ShouldNotBe(cluster["n1"]);
