@@ -47,7 +47,7 @@ public sealed class LostValueTests
         cluster.Loggers.Has("No member has supplied the damaged value of key a, revision 2").ShouldBeTrue();
 
         // Without a snapshot, replaying the log would restore the value, and then apply the write that was refused.
-        await cluster.SnapshotAsync("n1");
+        cluster.HasSnapshot("n1", node.Status.AppliedIndex).ShouldBeTrue();
         await cluster.StopAsync("n1");
         node = await cluster.StartAsync("n1");
         (await node.Store.PutAsync("a", "new").InTime()).ShouldBe(3);

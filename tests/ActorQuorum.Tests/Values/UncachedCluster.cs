@@ -65,9 +65,11 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
     public Task SnapshotAsync(string name)
     {
         var index = this[name].Status.AppliedIndex;
-        return Eventually.ShouldBeAsync(
-            () => List(name, "snapshots").Any(path => SnapshotFiles.ParseIndex(Path.GetFileName(path)) >= index), $"{name} has a snapshot");
+        return Eventually.ShouldBeAsync(() => HasSnapshot(name, index), $"{name} has a snapshot");
     }
+
+    public bool HasSnapshot(string name, long index) =>
+        List(name, "snapshots").Any(path => SnapshotFiles.ParseIndex(Path.GetFileName(path)) >= index);
 
     public ValueTask DisposeAsync() => _cluster.DisposeAsync();
 
