@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Processors;
