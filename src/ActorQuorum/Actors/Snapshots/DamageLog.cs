@@ -32,7 +32,8 @@ internal sealed class DamageLog(NodeContext context, NodeSetup node, ValueStore 
     public void Lost(KeyVersion version, bool isBlocking)
     {
         var advice = isBlocking
-            ? "The next write needs it. If the node applies no more writes, start a member that has the value, or restore a backup."
+            ? "The next write needs it. If the node applies no more writes, start a member that has the value, "
+                + "or compact through a member that is further ahead, or restore a backup."
             : "Reads of it fail. Start a member that has it, overwrite or delete the key and compact, or restore a backup.";
         if (!_throttle.Allows(advice)) return;
         node.StorageLogger.LogError(

@@ -25,11 +25,13 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
     private TimeSpan _lastCheck;
     private TimeSpan _nextSuspects;
     private bool _isBusy;
+    private bool _hasFoundDamage;
 
     public void Continue()
     {
         var now = context.Now;
-        if (_suspects is null && now >= _nextSuspects && values.Damaged.TakeSuspects() is { } files) _suspects = (new(), files);
+        if (_suspects is null && now >= _nextSuspects && values.Damaged.TakeSuspects() is { } files)
+            (_suspects, _hasFoundDamage) = ((new(), files), false);
         if (now - _lastCheck >= node.Options.Log.CheckInterval) _all ??= new();
 
         // Leave room for the reports of reads, which someone is waiting for.
@@ -48,7 +50,11 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
         if (only?.Contains(ValueFiles.GetNumber(value.Location)) == false) return 0;
         var buffer = ArrayPool<byte>.Shared.Rent(value.Length);
         if (values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length)) == ValueProblem.Damaged)
+        {
+            _hasFoundDamage = true;
             _ = values.Damaged.Report(version);
+        }
+
         ArrayPool<byte>.Shared.Return(buffer);
         return Math.Max(value.Length, MinReadBytes);
     }
@@ -64,8 +70,8 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
             return;
         }
 
-        // The damage may be in a compacted value that only the newest snapshot still refers to.
+        // If no value in use is damaged, it may be a compacted one that only the newest snapshot still refers to.
         (_suspects, _nextSuspects) = (null, context.Now + s_suspectPause);
-        context.Storage.Tell(ValuesMoved.Instance);
+        if (!_hasFoundDamage) context.Storage.Tell(ValuesMoved.Instance);
     }
 }

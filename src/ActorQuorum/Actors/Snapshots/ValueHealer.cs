@@ -27,6 +27,7 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
     private readonly Dictionary<int, long> _givenUp = [];
     private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
     private long _number = node.FirstNumber;
+    private (KeyVersion? Version, long Term) _handOver;
     private bool _isWriting;
     private TimeSpan _nextRetry;
     private TimeSpan _nextEscape;
@@ -111,6 +112,7 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
         var isBlocking = values.Blocking == attempt.Version;
         if (attempt.CompactedBy.IsNone) _log.Lost(attempt.Version, isBlocking);
         End(attempt, isHealed: false);
+        if (isBlocking && attempt.CompactedBy.IsNone && attempt.RefusedBy.Count > 0) HandOverOnce(attempt.Version);
         if (!isBlocking || attempt.CompactedBy.IsNone || !TryEscape()) return;
 
         // Another member is past the entry that needs the value, so its state can replace this one. Only a leader sends snapshots.
@@ -118,6 +120,18 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
         if (leader == node.Self) context.Election.Tell(new HandOver(attempt.CompactedBy));
         else if (node.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles)
             node.Peers.Send(leader, new SnapshotWanted(node.View.State.AppliedIndex + 1));
+    }
+
+    /// <summary>
+    /// Only the leader reads a large value for an answer, so the others may have applied the entry. A node gives up one term for a value,
+    /// so that members that are all blocked do not pass the leadership around forever.
+    /// </summary>
+    private void HandOverOnce(KeyVersion blocking)
+    {
+        var core = node.View.Core;
+        if (core.Leader != node.Self) return;
+        if (_handOver.Version != blocking) _handOver = (blocking, core.Term);
+        if (_handOver.Term == core.Term && TryEscape()) context.Election.Tell(HandOver.Instance);
     }
 
     /// <summary>Allows one attempt a second to get around a blocking value.</summary>
@@ -138,7 +152,7 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
         _givenUp[ValueFiles.GetNumber(location)] = location;
     }
 
-    /// <summary>What the members have answered about one value. A large value arrives in pieces.</summary>
+    /// <summary>The members' answers about one value. A large value arrives in pieces.</summary>
     private sealed class Attempt(KeyVersion version)
     {
         private byte[] _bytes = [];

@@ -3,7 +3,7 @@ using ActorQuorum.Durability.Values;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>What a snapshot of format 2 refers to.</summary>
+/// <summary>The references of a snapshot of format 2.</summary>
 internal sealed class SnapshotReferences
 {
     /// <summary>The numbers of the value files.</summary>

@@ -65,7 +65,7 @@ internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names
 /// </summary>
 internal sealed record SpaceShortage(Shortage Kind) : PeerMessage;
 
-/// <summary>What a member has run out of. The numbers are part of the wire format.</summary>
+/// <summary>The kind of space that a member lacks. The numbers are part of the wire format.</summary>
 internal enum Shortage
 {
     /// <summary>The member's release does not say.</summary>

@@ -9,7 +9,7 @@ namespace ActorQuorum.StateMachine.Index;
 /// </summary>
 internal sealed class ValueScan
 {
-    /// <summary>What a version counts toward a budget even if its value is not read.</summary>
+    /// <summary>The cost of a version, even if its value is not read.</summary>
     private const int VersionBytes = 32;
 
     private byte[] _nextKey = [];

@@ -88,7 +88,7 @@ internal sealed record Refusal(int Code, string Error)
     public static Refusal ValueLost { get; } = new(
         DataLoss,
         "actorquorum: a value on this member's disk is damaged, and no other member has supplied it; the member's log names the key. "
-        + "Overwrite or delete that key, or restore a backup");
+        + "Overwrite or delete that key and compact, or restore a backup");
 
     public static Refusal TooManyIdempotencyKeys { get; } = new(ResourceExhausted, EtcdErrors.TooManyKeys);
 
