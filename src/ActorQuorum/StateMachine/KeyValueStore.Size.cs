@@ -28,6 +28,9 @@ internal sealed partial class KeyValueStore
     /// <summary>The memory that the state takes.</summary>
     public long SizeBytes => _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
 
+    /// <summary>The number of changes to keys since the state was restored.</summary>
+    public long VersionsWritten => _index.VersionsWritten;
+
     private Quota MemoryQuota => new(QuotaBytes, SizeBytes, _index.Sizes.TotalBytes, _index.Sizes.LatestBytes);
 
     /// <summary>A disk that fills up acts like a quota, unless a compaction could free very little of it.</summary>

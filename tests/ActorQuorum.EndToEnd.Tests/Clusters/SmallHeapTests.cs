@@ -31,14 +31,14 @@ public sealed class SmallHeapTests
 
         await node.KillAsync();
         await cluster.StartAsync();
-        (await CountAsync(node)).ShouldBeGreaterThanOrEqualTo(written);
+        await Eventually.HoldsAsync("the log is replayed", async () => await CountAsync(node) >= written);
         await CliProcess.RunAsync("del", "", "--prefix", "--endpoints", cluster.Endpoints);
         await Eventually.HoldsAsync("there is space again", async () => (await node.PutAsync("key", "value")).Header.Revision > 0);
         (await WriteAsync(node, value, keysPerTxn, HeapBytes, number => number)).ShouldBeGreaterThan(written / 2);
 
         await node.KillAsync();
         await cluster.StartAsync();
-        (await node.GetAsync("key")).ShouldBe("value");
+        await Eventually.HoldsAsync("the log is replayed", async () => await node.GetAsync("key") == "value");
     }
 
     /// <summary>Puts keys until the store is full. Returns the number of keys.</summary>

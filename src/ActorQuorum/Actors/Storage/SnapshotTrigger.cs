@@ -13,6 +13,9 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
     private const int PauseFactor = 9;
 
+    /// <summary>A restart repeats each change, and one entry can change many keys.</summary>
+    private const long MaxChanges = 200_000;
+
     private const long MinGainBytes = 1 << 20;
 
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(1);
@@ -25,6 +28,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     private (long Index, long Term) _applied = (node.Storage.Durable.Snapshot.Index, node.Storage.Durable.Snapshot.Term);
     private long _entriesSince;
     private long _bytesSince;
+    private long _versionsBefore;
     private TimeSpan _workerTimeSince;
     private bool _isCapturing;
     private bool _isRequested;
@@ -78,7 +82,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     {
         (_metadata, _applied) = (metadata, (metadata.Index, metadata.Term));
         (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
-        (_haveValuesMoved, _capturedBytes) = (false, node.View.State.StoreBytes);
+        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, node.View.State.StoreBytes, node.Store.VersionsWritten);
     }
 
     public void TakeIfDue()
@@ -99,6 +103,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>
     private bool IsDue() =>
         (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
+            || node.Store.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * node.SnapshotOptions.Entries)
             || (IsWanted && context.Now >= _retryAt) || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
         && (context.Now >= _notBefore || (node.Snapshots is null && _bytesSince >= node.Store.QuotaBytes / 2));
 }
