@@ -32,7 +32,7 @@ internal sealed record InstallState(IStateRestore Restore, SnapshotMetadata Meta
 /// <summary>Writes the pending batch and closes the log cleanly.</summary>
 internal sealed record StopStorage(Action Stopped);
 
-/// <summary>Values have moved. Asks for a snapshot that says so, after the usual pause between snapshots.</summary>
+/// <summary>Asks for a snapshot with the new locations of moved values, after the usual pause between snapshots.</summary>
 internal sealed record ValuesMoved
 {
     public static ValuesMoved Instance { get; } = new();

@@ -36,7 +36,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     private TimeSpan _retryAt;
     private long _neededIndex;
 
-    /// <summary>Whether the newest snapshot has values that are now elsewhere: it contains them, or refers to their former place.</summary>
+    /// <summary>Whether the newest snapshot still contains values that are now in files, or refers to their old locations.</summary>
     private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Index.Sizes.DiskBytes > 0;
     private long _capturedBytes = node.View.State.StoreBytes;
 

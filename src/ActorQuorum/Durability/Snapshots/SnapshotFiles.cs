@@ -247,7 +247,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         if (GetPath(reader.Header.Metadata.Index) != path)
             throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
 
-        // Such a snapshot is copied into new value files, so first free the space of an earlier copy.
+        // The values of a format 1 snapshot are copied into new files, so first delete any earlier copy.
         if (!reader.Header.HasReferences && SkippedDamage is null) values?.Files.DeleteUnopened();
         IStateRestore restore = beginRestore();
         try

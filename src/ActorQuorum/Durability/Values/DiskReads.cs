@@ -2,7 +2,7 @@ namespace ActorQuorum.Durability.Values;
 
 /// <summary>
 /// Keeps a shared thread from waiting for the disk. Within the scope, reading a value that is not cached throws, and the caller repeats
-/// its work on a thread that may wait. This spares the state machine a second version of each operation that only lists its values.
+/// its work on a thread that may wait. So no operation needs a separate pass to find the values that it will read.
 /// </summary>
 internal readonly ref struct DiskReads
 {

@@ -3,7 +3,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>Appends values to new files, and points the values to them. This class is not thread-safe.</summary>
+/// <summary>Appends values to new files, and updates their locations. This class is not thread-safe.</summary>
 /// <param name="store">The store that reads the values afterwards.</param>
 /// <param name="holdsFiles">Whether full files stay <see cref="ValueFileState.Open"/> until <see cref="Release"/>.</param>
 internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
