@@ -73,7 +73,7 @@ internal ref struct RequestCost
     public static bool IsExcessive(TxnFields txn, KeyIndexRoot index, long revision)
     {
         var maxKeys = AllowedKeys + (MaxPasses * (long)index.Live);
-        var maxBytes = AllowedBytes + (MaxPasses * index.Sizes.TotalBytes);
+        var maxBytes = AllowedBytes + (MaxPasses * (index.Sizes.TotalBytes + index.Sizes.DiskBytes));
         var cost = new RequestCost(index, txn.IsReadOnly ? revision : KeyIndexRoot.Newest, maxKeys, maxBytes) { ScansHistory = true };
         return !cost.TryAdd(txn);
     }
