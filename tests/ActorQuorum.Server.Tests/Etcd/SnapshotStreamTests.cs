@@ -108,6 +108,8 @@ public sealed class SnapshotStreamTests
         var sending = SendAsync(snapshots, client);
         for (var taken = 0L; taken < snapshots.Bytes.Length;)
         {
+            // The sender restarts its timeout on another thread, before it offers the next chunk.
+            await client.WaitForChunkAsync();
             _time.Advance(s_timeout - TimeSpan.FromSeconds(1));
             sending.IsCompleted.ShouldBeFalse();
             taken += (await client.TakeAsync()).Blob.Length;
@@ -194,8 +196,6 @@ public sealed class SnapshotStreamTests
         public async Task<SnapshotResponse> TakeAsync()
         {
             var (piece, taken) = await _offered.Reader.ReadAsync().AsTask().InTime();
-
-            // The continuation runs before SetResult returns.
             taken.SetResult();
             return piece;
         }
