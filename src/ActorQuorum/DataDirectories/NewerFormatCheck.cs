@@ -1,4 +1,3 @@
-using System.Runtime.InteropServices;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
@@ -36,26 +35,17 @@ internal static class NewerFormatCheck
         }
     }
 
-    private static unsafe void CheckSegment(IFileSystem files, string path)
+    private static void CheckSegment(IFileSystem files, string path)
     {
-        using IFile file = files.OpenRead(path);
-        int length = (int)Math.Min(file.Length, WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes);
-
-        // Recovery follows and can need nearly all of a limited heap, so this check leaves no large arrays there.
-        void* buffer = NativeMemory.Alloc((nuint)length);
+        using var segment = new SegmentWindow(files.OpenRead(path), path);
         try
         {
-            ReadOnlySpan<byte> bytes = new(buffer, file.Read(0, new Span<byte>(buffer, length)));
-            _ = SegmentHeader.Read(bytes, path, out uint crc);
-            for (int at = SegmentHeader.SizeBytes; Record.TryRead(bytes, at, crc, out Record record) is null; at += record.SizeBytes)
+            _ = SegmentHeader.Read(segment.Read(0, SegmentHeader.SizeBytes), path, out uint crc);
+            for (int at = SegmentHeader.SizeBytes; segment.TryReadRecord(at, crc, out Record record) is null; at += record.SizeBytes)
                 RecordFormat.ThrowIfNewer(record, path, at);
         }
         catch (StorageDamagedException)
         {
-        }
-        finally
-        {
-            NativeMemory.Free(buffer);
         }
     }
 }

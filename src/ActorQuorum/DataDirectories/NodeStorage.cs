@@ -13,7 +13,6 @@ namespace ActorQuorum.DataDirectories;
 /// <summary>A node's open storage: its identity, recovered state and log.</summary>
 internal sealed class NodeStorage : IDisposable
 {
-    private const int Group = 0;
     private readonly DataDirectory? _directory;
 
     private NodeStorage(ulong clusterId, ulong incarnation, DurableState durable, ILogStore log, DataDirectory? directory)
@@ -51,6 +50,8 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
+
+    private long LastNotableIndex { get; init; }
 
     /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="machine"/>.</summary>
     /// <remarks>
@@ -99,19 +100,10 @@ internal sealed class NodeStorage : IDisposable
             ReserveBytes = options.ReserveBytes / 2,
         });
         var snapshots = new SnapshotFiles(files, directory.SnapshotDirectory, identity.ClusterId, values);
-        var log = WriteAheadLog.Open(files, directory.LogDirectory, new()
-        {
-            ClusterId = identity.ClusterId,
-            Member = identity.Member,
-            Incarnation = identity.Incarnation,
-            SegmentSizeBytes = options.SegmentSizeBytes,
-            MemoryBytes = options.LogMemoryBytes,
-        }, out var recovered);
+        var log = StoredLog.Open(files, directory, options, notes, out var group);
         try
         {
-            notes.AddRange(recovered.Notes);
             var snapshot = snapshots.Restore(machine.BeginRestore, notes);
-            var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
             values.Files.DeleteUnopened();
@@ -119,6 +111,7 @@ internal sealed class NodeStorage : IDisposable
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
                 IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes,
+                LastNotableIndex = group.LastNotableIndex,
             };
         }
         catch
@@ -129,18 +122,14 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
-    /// <summary>Returns the recovered entries after an index, with their commands. It reads about a megabyte at a time.</summary>
-    public IEnumerable<Entry> ReadEntries(long after)
-    {
-        for (var next = after + 1; next <= Durable.LastIndex;)
-        {
-            var recovered = Durable.Entries[(int)(next - Durable.Base.Index - 1)];
-            var entries = recovered.UnloadedBytes == 0 ? [recovered] : Log.Read(Group, next, Durable.LastIndex, 1 << 20);
-            Invariant.Check(!entries.IsEmpty, $"the recovered entry {next} is not in the log");
-            foreach (var entry in entries) yield return entry;
-            next += entries.Length;
-        }
-    }
+    /// <summary>Returns the recovered entries after an index, with their commands.</summary>
+    public IEnumerable<Entry> ReadEntries(long after) => StoredLog.Load(Log, Durable.Entries.SkipWhile(entry => entry.Index <= after));
+
+    /// <summary>Returns the entries after the snapshot, as far as the last one that changes users or needs a processor.</summary>
+    public IEnumerable<Entry> ReadNotableEntries() =>
+        LastNotableIndex > Durable.Snapshot.Index
+            ? ReadEntries(Durable.Snapshot.Index).TakeWhile(entry => entry.Index <= LastNotableIndex)
+            : [];
 
     /// <summary>Frees the recovered commands once the core has taken them over.</summary>
     public void ForgetCommands() =>
@@ -149,7 +138,7 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
     private static void ThrowIfProcessorMissing(NodeStorage storage, DataDirectory directory, string name, KeyValueStore machine)
     {
-        if (MissingProcessors.Describe(storage.ReadEntries(storage.Durable.Snapshot.Index), machine) is not { } missing) return;
+        if (MissingProcessors.Describe(storage.ReadNotableEntries(), machine) is not { } missing) return;
         storage.Log.Dispose();
         storage.Values!.Dispose();
         throw new DataDirectoryException(

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
@@ -16,9 +15,6 @@ namespace ActorQuorum.DataDirectories;
 /// </summary>
 internal sealed class OfflineStorage : IDisposable
 {
-    private const int Group = 0;
-    private const int ReadBytes = 1 << 20;
-
     private readonly List<IDisposable> _open = [];
     private readonly SnapshotFiles _snapshots;
     private readonly WriteAheadLog _log;
@@ -32,16 +28,8 @@ internal sealed class OfflineStorage : IDisposable
         {
             var values = Own(new ValueStore(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()));
             (_snapshots, _inlineBytes) = (new(files, directory.SnapshotDirectory, identity.ClusterId, values), options.InlineBytes);
-            _log = Own(WriteAheadLog.Open(files, directory.LogDirectory, new()
-            {
-                ClusterId = identity.ClusterId,
-                Member = identity.Member,
-                Incarnation = identity.Incarnation,
-                SegmentSizeBytes = options.SegmentSizeBytes,
-                MemoryBytes = options.LogMemoryBytes,
-            }, out var recovered));
+            _log = Own(StoredLog.Open(files, directory, options, notes: [], out var group));
             var snapshot = _snapshots.Restore(() => new InPlaceRestore(this, Snapshot.BeginRestore()), notes: []);
-            var group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
             Durable = LogSnapshotReconciler.Reconcile(group, snapshot, _snapshots, _log, notes: []);
         }
         catch
@@ -57,21 +45,8 @@ internal sealed class OfflineStorage : IDisposable
     /// <summary>The commands of a long log are not loaded: <see cref="Load"/> returns them.</summary>
     public DurableState Durable { get; }
 
-    /// <summary>Returns the entries with their commands. It reads about a megabyte at a time.</summary>
-    public IEnumerable<Entry> Load(IEnumerable<Entry> entries)
-    {
-        ImmutableArray<Entry> read = [];
-        foreach (var entry in entries)
-        {
-            if (entry.UnloadedBytes > 0 && (read.IsEmpty || entry.Index > read[^1].Index))
-            {
-                read = _log.Read(Group, entry.Index, Durable.LastIndex, ReadBytes);
-                Invariant.Check(!read.IsEmpty, $"the recovered entry {entry.Index} is not in the log");
-            }
-
-            yield return entry.UnloadedBytes == 0 ? entry : read[(int)(entry.Index - read[0].Index)];
-        }
-    }
+    /// <inheritdoc cref="StoredLog.Load"/>
+    public IEnumerable<Entry> Load(IEnumerable<Entry> entries) => StoredLog.Load(_log, entries);
 
     public void Dispose()
     {

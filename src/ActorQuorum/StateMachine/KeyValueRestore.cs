@@ -171,19 +171,9 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         return restored;
     }
 
-    /// <summary>The versions were read in key order, so sorting their positions within each revision keeps that order.</summary>
     private IEnumerable<KeyVersion> SortVersionsByRevision()
     {
-        var (revisions, positions) = (new long[_versions.Count], new int[_versions.Count]);
-        for (var i = 0; i < positions.Length; i++) (revisions[i], positions[i]) = (_versions[i].ModRevision, i);
-        Array.Sort(revisions, positions);
-        for (int first = 0, end; first < positions.Length; first = end)
-        {
-            for (end = first + 1; end < positions.Length && revisions[end] == revisions[first];) end++;
-            Array.Sort(positions, first, end - first);
-        }
-
-        foreach (var position in positions) yield return _versions[position];
+        foreach (var position in RevisionSort.Sort(_versions)) yield return _versions[position];
         _versions.Clear();
         _versions.TrimExcess();
     }

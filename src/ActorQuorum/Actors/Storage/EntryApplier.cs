@@ -23,6 +23,9 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     private const long AnswerBytesPerSlice = 4 << 20;
     private static readonly TimeSpan s_sliceTime = TimeSpan.FromMilliseconds(2);
 
+    /// <summary>After each slice, the next changes copy the index nodes again. So a node replays its log in longer slices.</summary>
+    private static readonly TimeSpan s_replaySliceTime = TimeSpan.FromMilliseconds(20);
+
     private readonly KeyValueStore _store = node.Store;
     private readonly Queue<ImmutableArray<Entry>> _toApply = new();
     private int _nextEntryOffset;
@@ -160,6 +163,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     private void ApplySlice()
     {
         var (startedAt, firstIndex, answerBytes) = (context.Now, _appliedIndex, 0L);
+        var sliceTime = _appliedIndex < node.Storage.RecoveredIndex ? s_replaySliceTime : s_sliceTime;
         while (_toApply.TryPeek(out var entries) && TryApply(entries[_nextEntryOffset], ref answerBytes))
         {
             if (++_nextEntryOffset == entries.Length)
@@ -169,7 +173,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
             }
 
             if (_refusedIndex > 0) break;
-            if (_toApply.Count == 0 || answerBytes >= AnswerBytesPerSlice || context.Now - startedAt >= s_sliceTime) break;
+            if (_toApply.Count == 0 || answerBytes >= AnswerBytesPerSlice || context.Now - startedAt >= sliceTime) break;
         }
 
         node.Tally.Applied += _appliedIndex - firstIndex;

@@ -13,13 +13,17 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
     private readonly List<Entry> _entries = [];
     private bool _needsStartPosition = isPrefixDeleted;
     private long _memoryLeft = memoryBytes;
+    private long _lastNotableIndex;
+
+    /// <inheritdoc cref="WriteAheadLogOptions.IsNotable"/>
+    public Func<ReadOnlySpan<byte>, bool>? IsNotable { get; init; }
 
     /// <summary>The end of the log after the applied records.</summary>
     public GroupLogState Tail { get; } = new();
 
     public EntryPositions Positions { get; } = new();
 
-    public RecoveredGroup Result => new(Tail.State, _entries, Tail.Base);
+    public RecoveredGroup Result => new(Tail.State, _entries, Tail.Base) { LastNotableIndex = _lastNotableIndex };
 
     /// <summary>Applies a record whose checksum has been verified. Returns an error message, or null on success.</summary>
     public string? Apply(Record record, long segment, int offset) => record.Kind switch
@@ -42,6 +46,8 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
             return error;
         _entries.Add(entry);
         Positions.Add(entry.Index, segment, offset);
+        if (entry.Kind == EntryKind.Command && IsNotable?.Invoke(payload[RecordPayload.EntryHeaderBytes..]) == true)
+            _lastNotableIndex = Math.Max(_lastNotableIndex, entry.Index);
         return null;
     }
 

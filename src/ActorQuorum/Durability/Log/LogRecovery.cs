@@ -10,7 +10,6 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 {
     private readonly SortedDictionary<int, GroupReplay> _groups = [];
     private readonly List<string> _notes = [];
-    private byte[] _bytes = [];
     private long _firstSegment = 1;
 
     public LogSegments Segments { get; } = new(directory);
@@ -45,8 +44,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         foreach (long segment in segments)
         {
             string path = GetPath(segment);
-            ReadOnlySpan<byte> bytes = ReadSegment(path);
-            CheckHeader(bytes, path, segment, previousBytes);
+            using SegmentWindow bytes = OpenSegment(path);
+            CheckHeader(bytes.Read(0, SegmentHeader.SizeBytes), path, segment, previousBytes);
             previousBytes = bytes.Length;
             Segments.Begin(segment, Tails);
             if (segment == segments[^1])
@@ -105,19 +104,14 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         return file;
     }
 
-    private ReadOnlySpan<byte> ReadSegment(string path)
+    private SegmentWindow OpenSegment(string path)
     {
-        using IFile file = files.OpenRead(path);
-        const long MaxBytes = WriteAheadLogOptions.MaxSegmentBytes + WriteAheadLogOptions.RecordHardLimitBytes;
-        if (file.Length > MaxBytes)
-            throw new StorageDamagedException(path, MaxBytes, $"the segment has {file.Length} bytes, more than the limit");
-        int length = (int)file.Length;
-        if (_bytes.Length < length)
-            _bytes = new byte[length];
-        int read = file.Read(0, _bytes.AsSpan(0, length));
-        return read == length
-            ? _bytes.AsSpan(0, length)
-            : throw new IOException($"Reading {path} ended after {read} of {length} bytes.");
+        IFile file = files.OpenRead(path);
+        long length = file.Length;
+        if (length <= SegmentWindow.MaxLength)
+            return new(file, path);
+        file.Dispose();
+        throw new StorageDamagedException(path, SegmentWindow.MaxLength, $"the segment has {length} bytes, more than the limit");
     }
 
     private void CheckHeader(ReadOnlySpan<byte> bytes, string path, long segment, long? previousBytes)
@@ -148,12 +142,12 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     }
 
     /// <summary>Applies records until the segment ends or a record is damaged. Returns that offset and the error, if any.</summary>
-    private (int End, string? Damage) Replay(ReadOnlySpan<byte> bytes, string path)
+    private (int End, string? Damage) Replay(SegmentWindow bytes, string path)
     {
         int offset = SegmentHeader.SizeBytes;
         while (offset < bytes.Length)
         {
-            if (Record.TryRead(bytes, offset, HeaderCrc, out Record record) is { } damage)
+            if (bytes.TryReadRecord(offset, HeaderCrc, out Record record) is { } damage)
                 return (offset, damage);
             Apply(record, path, offset);
             offset += record.SizeBytes;
@@ -177,7 +171,11 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
                 break;
             case RecordKind.Entry or RecordKind.LevelEntry or RecordKind.State or RecordKind.Truncation or RecordKind.Snapshot:
                 if (!_groups.TryGetValue(record.Group, out GroupReplay? group))
-                    _groups.Add(record.Group, group = new(isPrefixDeleted: Segment == _firstSegment && Segment > 1, options.MemoryBytes));
+                {
+                    bool isPrefixDeleted = Segment == _firstSegment && Segment > 1;
+                    _groups.Add(record.Group, group = new(isPrefixDeleted, options.MemoryBytes) { IsNotable = options.IsNotable });
+                }
+
                 error = group.Apply(record, Segment, offset);
                 if (RecordPayload.IsStartPosition(record))
                     Segments.MarkLogStart();
@@ -198,9 +196,12 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
                 path, 0, $"the first segment does not contain the position of the log, and {GetPath(segment - 1)} is missing");
     }
 
-    private IFile RecoverLast(ReadOnlySpan<byte> bytes, string path)
+    private IFile RecoverLast(SegmentWindow segment, string path)
     {
-        (int end, string? damage) = Replay(bytes, path);
+        // Read it only once, so that the copy below has exactly the bytes that were verified.
+        ReadOnlySpan<byte> bytes = segment.Read(0, segment.Length);
+        segment.Dispose();
+        (int end, string? damage) = Replay(segment, path);
         if (damage is not null)
         {
             long mark = SyncMark.HighestAfter(bytes, end + 1, HeaderCrc, Segment);

@@ -14,4 +14,7 @@ internal sealed record RecoveredLog(IReadOnlyDictionary<int, RecoveredGroup> Gro
 internal sealed record RecoveredGroup(HardState State, IReadOnlyList<Entry> Entries, LogPosition Base = default)
 {
     public long LastIndex => Base.Index + Entries.Count;
+
+    /// <summary>No later entry is <see cref="WriteAheadLogOptions.IsNotable">notable</see>. This one may have been truncated.</summary>
+    public long LastNotableIndex { get; init; }
 }

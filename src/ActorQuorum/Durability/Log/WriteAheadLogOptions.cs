@@ -6,7 +6,7 @@ internal sealed record WriteAheadLogOptions
     /// <summary>The minimum segment size, which leaves room for the segment header, a batch header and a few records.</summary>
     public const long MinSegmentBytes = 256;
 
-    /// <summary>The maximum segment size. The limit exists because recovery reads a whole segment into memory.</summary>
+    /// <summary>The maximum segment size. The limit exists because recovery reads the last segment into memory.</summary>
     public const long MaxSegmentBytes = 1L << 30;
 
     public const int RecordHardLimitBytes = 256 << 20;
@@ -26,6 +26,9 @@ internal sealed record WriteAheadLogOptions
 
     /// <summary>How many bytes of commands recovery loads. It leaves the others on the disk.</summary>
     public long MemoryBytes { get; init; } = long.MaxValue;
+
+    /// <summary>Picks the commands that a starting node must inspect, so that it need not read a log without them again.</summary>
+    public Func<ReadOnlySpan<byte>, bool>? IsNotable { get; init; }
 
     public void Validate()
     {

@@ -125,7 +125,7 @@ internal sealed partial class NodeInstance
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
             view.MembersChanged += changed;
-            var auth = new StartupAuthGuard(storage.ReadEntries(storage.Durable.Snapshot.Index));
+            var auth = new StartupAuthGuard(storage.ReadNotableEntries());
             var actors = new NodeActors(environment.Actors, setup);
             storage.ForgetCommands();
             environment.Open(actors);
