@@ -35,7 +35,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     public ValueReader Reader { get; set; } = ValueReader.Direct;
 
     /// <summary>How many bytes of values a watch may load from the disk at once.</summary>
-    public long MaxLoadedBytes { get; init; } = long.MaxValue;
+    public long MaxLoadedBytes { get; set; } = long.MaxValue;
 
     public WatchSource Source => _source;
 
