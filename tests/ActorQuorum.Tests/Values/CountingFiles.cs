@@ -2,12 +2,14 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>Counts the bytes that are read from and written to value files.</summary>
-internal sealed class CountingFiles(IFileSystem inner) : IFileSystem
+/// <summary>Counts the bytes that are read from and written to value files, or files with another suffix.</summary>
+internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") : IFileSystem
 {
     public long ReadBytes { get; private set; }
 
     public long WrittenBytes { get; private set; }
+
+    public List<int> ReadSizes { get; } = [];
 
     /// <summary>Called on the reading thread before each read of a value file.</summary>
     public Action? BeforeRead { get; set; }
@@ -32,7 +34,7 @@ internal sealed class CountingFiles(IFileSystem inner) : IFileSystem
 
     public IDisposable? TryLock(string path) => inner.TryLock(path);
 
-    private IFile Wrap(string path, IFile file) => path.EndsWith(".val", StringComparison.Ordinal) ? new CountingFile(this, file) : file;
+    private IFile Wrap(string path, IFile file) => path.EndsWith(suffix, StringComparison.Ordinal) ? new CountingFile(this, file) : file;
 
     private sealed class CountingFile(CountingFiles owner, IFile file) : IFile
     {
@@ -48,6 +50,7 @@ internal sealed class CountingFiles(IFileSystem inner) : IFileSystem
         {
             owner.BeforeRead?.Invoke();
             owner.ReadBytes += into.Length;
+            owner.ReadSizes.Add(into.Length);
             return file.Read(offset, into);
         }
 

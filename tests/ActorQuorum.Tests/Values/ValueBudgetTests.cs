@@ -1,11 +1,18 @@
+using System.Text;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
+using ActorQuorum.Tests.StateMachine.Transactions;
+using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Values;
 
@@ -23,6 +30,45 @@ public sealed class ValueBudgetTests
         (result.Payload.Length, rig.BytesReadWhileApplying).ShouldBe((1000, 1000));
 
         static Bytes Last(ProcessorTransaction store, Bytes payload) => store.Range(StoreRange.All)[19].Value;
+    }
+
+    [Theory]
+    [InlineData(4, false)]
+    [InlineData(6, true)]
+    public void A_transaction_may_visit_the_values_on_the_disk_a_few_times(int passes, bool isRefused)
+    {
+        // The estimate reads no values, so these gigabytes need not exist.
+        var index = new KeyIndexBuilder(minDiskBytes: 65);
+        var value = new ValueReference(new ValueRig().Values, Location: 0, Length: 1 << 20, Crc: 0);
+        foreach (var key in Enumerable.Range(0, 2000).Select(number => Encoding.UTF8.GetBytes(ValueRig.Key(number))))
+            index.Add(key, KeyVersion.Restored(key, revision: 1, createRevision: 1, version: 1, value, lease: 0));
+        var root = new KeyIndexRoot(index.Build(), index.Live, LeaseTable.Empty, index.Sizes);
+        var txn = Txns.Txn([.. Enumerable.Repeat(Txns.Value("a", Compare.Types.CompareResult.Equal, "v", "z"), passes)], []);
+        TxnFields.Read(txn.ToByteArray(), out var fields).ShouldBeNull();
+
+        RequestCost.IsExcessive(fields, root, revision: 1).ShouldBe(isRefused);
+    }
+
+    /// <summary>Its values would fit into the memory of a node without value files, so programs can rely on getting it.</summary>
+    [Theory]
+    [InlineData(2_000_000, true)]
+    [InlineData(1_000_000, false)]
+    public async Task A_watch_gets_a_revision_beyond_the_client_memory_if_it_is_within_the_quota(long quotaBytes, bool isDelivered)
+    {
+        await using var cluster = new UncachedCluster(1);
+        await cluster.StartAllAsync(options => options with
+        {
+            Log = options.Log with { QuotaBytes = quotaBytes }, Limits = options.Limits with { ClientMemoryBytes = 1_000_000 },
+        });
+        var store = cluster["n1"].Store;
+        for (var i = 0; i < 15; i++) await cluster.PutAsync($"key{i}", length: 100_000);
+        var revision = cluster["n1"].Status.Revision + 1;
+        await store.DeleteAsync(StoreRange.All).InTime();
+
+        var first = store.WatchAsync(StoreRange.All, revision).FirstAsync().AsTask().InTime();
+
+        if (isDelivered) (await first).Changes.Sum(change => change.Previous!.Value.Length).ShouldBe(1_500_100);
+        else (await Should.ThrowAsync<CompactedException>(first)).CompactedRevision.ShouldBe(revision + 1);
     }
 
     [Fact]
