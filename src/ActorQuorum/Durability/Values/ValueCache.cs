@@ -59,14 +59,11 @@ internal sealed class ValueCache
     {
         // Small values need more entries than the large ones that they replace, so the ring must be able to shrink.
         while (UsedBytes > _sizeBytes + _blockBytes) _blocks.Remove(TakeOldest().Number);
-        var block = IsFull && _ring.Count > 0 ? TakeOldest() : new(_blocksCreated++, AllocateBlock());
+        var block = IsFull && _ring.Count > 0 ? TakeOldest() : new(_blocksCreated++, new byte[_blockBytes]);
         (block.Filled, block.Age) = (0, ++_blocksBegun);
         _ring.Enqueue(_blocks[block.Number] = block);
         return block;
     }
-
-    /// <summary>On the large object heap, a block would keep the free space around it from returning to the operating system.</summary>
-    private byte[] AllocateBlock() => GC.AllocateUninitializedArray<byte>(_blockBytes, pinned: true);
 
     private Block TakeOldest()
     {
