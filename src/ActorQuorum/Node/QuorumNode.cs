@@ -7,6 +7,7 @@ using ActorQuorum.Joining;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Requests;
 using ActorQuorum.Roles;
 using ActorQuorum.StateMachine.Processors;
@@ -135,6 +136,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
             throw Refused(
                 QuorumError.TooLarge, $"a request of {request.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
         cancellationToken.ThrowIfCancellationRequested();
+        MemoryBudget.RecordMessage(payload.Length);
         return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
     }
 

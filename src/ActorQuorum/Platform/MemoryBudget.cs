@@ -22,6 +22,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     private const int LargeObjectBytes = 85_000;
     private const int ShareOfOldAnswers = 4;
 
+    private static readonly MemoryBudget s_process = Create(long.MaxValue);
+
     private long _takenBytes;
     private long _allocatedBytes;
     private int _collections;
@@ -44,6 +46,12 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <summary>The budget of a node: <c>limits.client-memory</c>, but at most a quarter of the memory that this process can use.</summary>
     public static MemoryBudget Create(long clientMemoryBytes) =>
         new(Math.Min(clientMemoryBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfProcess));
+
+    /// <summary>
+    /// Counts the copies of a request or of a message between members. Otherwise their garbage could grow as large as the key index.
+    /// There are about four, but each collection scans that index, so count only two.
+    /// </summary>
+    public static void RecordMessage(int sizeBytes) => s_process.RecordArrays(sizeBytes, count: 2);
 
     public bool TryTake(long sizeBytes)
     {

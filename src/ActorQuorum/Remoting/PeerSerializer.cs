@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using Akka.Actor;
 using Akka.Serialization;
 
@@ -22,6 +23,7 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
         var envelope = (PeerEnvelope)obj;
         var bytes = MessageEncoding.Encode(envelope.Header.Span, envelope.Message);
         envelope.Traffic?.RecordSent(bytes.Length);
+        MemoryBudget.RecordMessage(bytes.Length);
         return bytes;
     }
 
@@ -29,6 +31,7 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
     {
         // Resolved lazily, because Akka creates serializers before extensions are available.
         _inbound ??= InboundPeers.Get(system);
+        MemoryBudget.RecordMessage(bytes.Length);
         return _inbound.Receive(manifest, bytes);
     }
 }

@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.NodeState;
@@ -87,19 +86,6 @@ internal sealed class StorageActor : TurnActor
         foreach (var accepted in work.Accepted) _waiters.AddCommand(accepted);
         _writer.Add(work.Persist);
         _unmarkedSince = _context.Now;
-        RecordCopies(work.Persist);
-    }
-
-    /// <summary>
-    /// Akka.Remote copies large entries into the large object heap, where garbage can grow as large as the index. Only half of the copies
-    /// count, because each collection scans the whole index.
-    /// </summary>
-    private void RecordCopies(PersistRequest persist)
-    {
-        var sizeBytes = 0L;
-        foreach (var entry in persist.Entries) sizeBytes += entry.SizeBytes;
-        var messages = _node.View.Core.Leader == _node.Self ? _node.View.Members.Count - 1 : 1;
-        _node.Memory.RecordArrays((int)Math.Min(sizeBytes, int.MaxValue), messages * RequestOutbox.RemotingCopies / 2);
     }
 
     /// <summary>Frees compacted versions although nothing is written, and records in an idle log that the last batch was flushed.</summary>
