@@ -13,10 +13,21 @@ internal sealed class EventEncoder
     private const int MaxBytes = 16 << 10;
     private readonly CacheEntry?[] _cache = new CacheEntry?[CacheSlots];
 
+    /// <summary>The size of a response must fit into an <see cref="int"/>. Only tests change this limit.</summary>
+    public int MaxResponseBytes { get; set; } = 2000 << 20;
+
     /// <summary>Reads the values of some changes, and encodes them. Returns null if they have been compacted in the meantime.</summary>
     public async ValueTask<List<byte[]>?> TryEncodeAsync(
-        ValueReader reader, StreamWatch watch, List<KeyVersion> changes, CancellationToken cancellationToken)
+        ValueReader reader, StreamWatch watch, List<KeyVersion> changes, long sizeBytes, CancellationToken cancellationToken)
     {
+        if (sizeBytes > MaxResponseBytes)
+        {
+            throw new QuorumException(
+                QuorumError.TooLarge,
+                $"the events of one revision have {sizeBytes} bytes, but a response can have only {MaxResponseBytes}; "
+                + "read the keys again and watch from there, or watch with fragments");
+        }
+
         try
         {
             watch.Changes.ThrowIfTooLarge(changes, watch.WantsPrevious);

@@ -251,7 +251,7 @@ internal sealed class WatchStream : IDisposable
 
             if (first > 0) await _output.TakeMemoryAsync(sizeBytes);
             else if (!_output.TryTakeMemory(sizeBytes)) return false;
-            if (await _events.TryEncodeAsync(_hub.Reader, watch, _changes[first..next], _cancellationToken) is not { } events)
+            if (await _events.TryEncodeAsync(_hub.Reader, watch, _changes[first..next], sizeBytes, _cancellationToken) is not { } events)
             {
                 // Reading again reports the compaction, but would repeat fragments that were sent.
                 return first == 0 ? false : throw new QuorumException(QuorumError.TimedOut, "the events were compacted while being sent");

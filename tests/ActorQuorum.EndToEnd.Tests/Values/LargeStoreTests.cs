@@ -123,14 +123,14 @@ public sealed class LargeStoreTests : IAsyncLifetime
         (await ReadChangesAsync(client, first, ManyKeys))[^1].Previous!.Value.ShouldBe(GetBytes(ManyKeys - 1));
         var large = first + (ManyKeys / KeysPerRequest);
         var refused = await Should.ThrowAsync<CompactedException>(() => ReadChangesAsync(client, large, count: 1));
-        refused.Message.ShouldContain("limits.client-memory");
+        refused.Message.ShouldContain("but this member has memory for");
         refused.CompactedRevision.ShouldBe(large + 1);
         await stream.RequestStream.WriteAsync(new()
         {
             CreateRequest = new() { Key = GetKey(0), RangeEnd = GetKey(Keys), StartRevision = large, PrevKv = true },
         });
         (await NextAsync(stream)).Created.ShouldBeTrue();
-        (await NextAsync(stream)).CancelReason.ShouldContain("limits.client-memory");
+        (await NextAsync(stream)).CancelReason.ShouldContain("but this member has memory for");
 
         await node.CompactAsync(large);
         await Eventually.HoldsAsync(

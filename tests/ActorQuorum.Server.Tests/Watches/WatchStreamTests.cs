@@ -26,6 +26,7 @@ public sealed class WatchStreamTests : IDisposable
     private readonly MemoryBudget _memory = new(limitBytes: 1 << 20);
     private readonly MemoryBudget _watchMemory = new(limitBytes: 2200);
     private readonly Body _body = new();
+    private readonly EventEncoder _events = new();
     private readonly WatchServiceOptions _options;
     private readonly WatchStream _stream;
     private readonly WatchOutput _output;
@@ -34,7 +35,7 @@ public sealed class WatchStreamTests : IDisposable
     public WatchStreamTests()
     {
         _options = new() { FragmentBytes = 100, WatchMemory = _watchMemory };
-        _stream = new(_node, _store.Watches, _options, new(), _ => null, _time);
+        _stream = new(_node, _store.Watches, _options, _events, _ => null, _time);
         _output = new(_client, _body, _memory, _time, _cancellation.Token);
         _sending = _stream.SendAsync(_output, _cancellation.Token);
     }
@@ -45,6 +46,17 @@ public sealed class WatchStreamTests : IDisposable
         _stream.Dispose();
         _output.Dispose();
         _cancellation.Dispose();
+    }
+
+    [Fact]
+    public async Task A_revision_that_does_not_fit_into_a_response_ends_the_watch_as_compacted()
+    {
+        _events.MaxResponseBytes = 5;
+        await CreateAsync(new() { Key = Text("a") });
+        Put("a");
+        var answer = await _client.NextAsync();
+        (answer.Canceled, answer.CompactRevision).ShouldBe((true, _store.Revision + 1));
+        answer.CancelReason.ShouldContain("a response can have only 5");
     }
 
     [Fact]

@@ -50,25 +50,19 @@ public sealed class ValueBudgetTests
     }
 
     /// <summary>Its values would fit into the memory of a node without value files, so programs can rely on getting it.</summary>
-    [Theory]
-    [InlineData(2_000_000, true)]
-    [InlineData(1_000_000, false)]
-    public async Task A_watch_gets_a_revision_beyond_the_client_memory_if_it_is_within_the_quota(long quotaBytes, bool isDelivered)
+    [Fact]
+    public async Task A_watch_gets_a_revision_that_is_larger_than_the_client_memory()
     {
         await using var cluster = new UncachedCluster(1);
-        await cluster.StartAllAsync(options => options with
-        {
-            Log = options.Log with { QuotaBytes = quotaBytes }, Limits = options.Limits with { ClientMemoryBytes = 1_000_000 },
-        });
+        await cluster.StartAllAsync(options => options with { Limits = options.Limits with { ClientMemoryBytes = 1_000_000 } });
         var store = cluster["n1"].Store;
         for (var i = 0; i < 15; i++) await cluster.PutAsync($"key{i}", length: 100_000);
         var revision = cluster["n1"].Status.Revision + 1;
         await store.DeleteAsync(StoreRange.All).InTime();
 
-        var first = store.WatchAsync(StoreRange.All, revision).FirstAsync().AsTask().InTime();
+        var first = await store.WatchAsync(StoreRange.All, revision).FirstAsync().AsTask().InTime();
 
-        if (isDelivered) (await first).Changes.Sum(change => change.Previous!.Value.Length).ShouldBe(1_500_100);
-        else (await Should.ThrowAsync<CompactedException>(first)).CompactedRevision.ShouldBe(revision + 1);
+        first.Changes.Sum(change => change.Previous!.Value.Length).ShouldBe(1_500_100);
     }
 
     [Fact]

@@ -45,7 +45,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         {
             string path = GetPath(segment);
             using SegmentWindow bytes = OpenSegment(path);
-            CheckHeader(bytes.Read(0, SegmentHeader.SizeBytes), path, segment, previousBytes);
+            // The last segment may be copied. Read it at once, so that the copy has exactly the bytes that were verified.
+            CheckHeader(bytes.Read(0, segment == segments[^1] ? bytes.Length : SegmentHeader.SizeBytes), path, segment, previousBytes);
             previousBytes = bytes.Length;
             Segments.Begin(segment, Tails);
             if (segment == segments[^1])
@@ -198,7 +199,6 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     private IFile RecoverLast(SegmentWindow segment, string path)
     {
-        // Read it only once, so that the copy below has exactly the bytes that were verified.
         ReadOnlySpan<byte> bytes = segment.Read(0, segment.Length);
         segment.Dispose();
         (int end, string? damage) = Replay(segment, path);

@@ -15,6 +15,6 @@ internal sealed record RecoveredGroup(HardState State, IReadOnlyList<Entry> Entr
 {
     public long LastIndex => Base.Index + Entries.Count;
 
-    /// <summary>No later entry is <see cref="WriteAheadLogOptions.IsNotable">notable</see>. This one may have been truncated.</summary>
+    /// <summary>The highest index of a <see cref="WriteAheadLogOptions.IsNotable">notable</see> entry, even if truncated.</summary>
     public long LastNotableIndex { get; init; }
 }

@@ -27,7 +27,7 @@ internal sealed record WriteAheadLogOptions
     /// <summary>How many bytes of commands recovery loads. It leaves the others on the disk.</summary>
     public long MemoryBytes { get; init; } = long.MaxValue;
 
-    /// <summary>Picks the commands that a starting node must inspect, so that it need not read a log without them again.</summary>
+    /// <summary>Selects the commands that a starting node must inspect. If there are none, it does not read the log again.</summary>
     public Func<ReadOnlySpan<byte>, bool>? IsNotable { get; init; }
 
     public void Validate()

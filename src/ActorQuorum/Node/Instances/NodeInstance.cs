@@ -91,9 +91,7 @@ internal sealed partial class NodeInstance
         var storage = NodeStorage.Open(services.Files, options, configured, services.Incarnations.Next, machine, isRestart);
         var identity = NodeIdentity.FromStorage(configured, storage);
         machine.Watches.Reader = new(storage.Values, services.Time, options.Limits.RequestTimeout);
-
-        // Whatever fits into a store without value files can be watched.
-        machine.Watches.MaxLoadedBytes = Math.Max(services.Memory.LimitBytes, machine.FormerQuotaBytes);
+        machine.Watches.MaxLoadedBytes = options.Log.GetWatchBytes();
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
         if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
             logger.LogWarning("{Node} {Note}", options.Name, exposure);

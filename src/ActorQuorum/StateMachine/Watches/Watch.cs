@@ -113,8 +113,8 @@ internal sealed class Watch : IDisposable
         if (sizeBytes <= _hub.MaxLoadedBytes) return;
         throw new QuorumException(
             QuorumError.TooLarge,
-            $"the events of one revision have {sizeBytes} bytes of values, but this member loads at most {_hub.MaxLoadedBytes} "
-            + "(see limits.client-memory); read the keys again and watch from there, or watch with fragments or without previous values");
+            $"the events of one revision have {sizeBytes} bytes of values, but this member has memory for {_hub.MaxLoadedBytes}; "
+            + "read the keys again and watch from there, or watch with fragments or without previous values");
 
         static long GetDiskSize(KeyVersion? version) => version?.Reference?.Length ?? 0;
     }
