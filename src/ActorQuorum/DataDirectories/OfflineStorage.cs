@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;

@@ -55,7 +55,7 @@ public sealed class WatchStreamTests : IDisposable
         await CreateAsync(new() { Key = Text("a") });
         Put("a");
         var answer = await _client.NextAsync();
-        (answer.Canceled, answer.CompactRevision).ShouldBe((true, _store.Revision + 1));
+        (answer.IsCanceled, answer.CompactRevision).ShouldBe((true, _store.Revision + 1));
         answer.CancelReason.ShouldContain("a response can have only 5");
     }
 

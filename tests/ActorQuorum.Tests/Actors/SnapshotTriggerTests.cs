@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
