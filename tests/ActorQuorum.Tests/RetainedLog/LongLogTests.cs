@@ -13,7 +13,7 @@ using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.RetainedLog;
 
-/// <summary>What it costs to start with a log whose segments are larger than a single read.</summary>
+/// <summary>The cost of a start with a log whose segments are larger than a single read.</summary>
 public sealed class LongLogTests
 {
     private const int Count = 50;
