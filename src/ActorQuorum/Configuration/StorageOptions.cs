@@ -64,7 +64,7 @@ public sealed record StorageOptions
     /// <summary>A node without a disk also needs memory for its log and for whole snapshots.</summary>
     internal long GetQuotaBytes(StorageKind kind) => QuotaBytes ?? (kind == StorageKind.Disk ? DefaultQuotaBytes : AvailableBytes / 4);
 
-    /// <summary>The limit for the values that a watch loads at once. It is about what a store without a disk can hold.</summary>
+    /// <summary>How many bytes of values a watch may load at once: about as much as a store without a disk can hold.</summary>
     internal long GetWatchBytes() => Math.Clamp(QuotaBytes ?? 0, AvailableBytes / 4, AvailableBytes / 2);
 
     internal long GetCacheBytes() => CacheSizeBytes ?? Math.Min(AvailableBytes / 16, 128 << 20);

@@ -48,8 +48,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
         new(Math.Min(clientMemoryBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfProcess));
 
     /// <summary>
-    /// Counts the copies of a request or of a message between members. Otherwise their garbage could grow as large as the key index.
-    /// There are about four, but each collection scans that index, so count only two.
+    /// Counts a request or a peer message as garbage, which could otherwise grow as large as the key index. A message is copied about
+    /// four times. Only two copies are counted, to keep collections rare: each one scans the whole index.
     /// </summary>
     public static void RecordMessage(int sizeBytes) => s_process.RecordArrays(sizeBytes, count: 2);
 

@@ -199,6 +199,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     private IFile RecoverLast(SegmentWindow segment, string path)
     {
+        // The whole segment is already in memory. Close its file, because the copy below replaces it.
         ReadOnlySpan<byte> bytes = segment.Read(0, segment.Length);
         segment.Dispose();
         (int end, string? damage) = Replay(segment, path);
