@@ -73,6 +73,8 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         set => _isStopping = value;
     }
 
+    public NodeProblems Problems { get; } = new();
+
     public object? Origin { get; set; }
 
     public long LogSizeBytes { get; set; }
