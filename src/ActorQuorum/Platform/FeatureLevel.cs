@@ -20,8 +20,11 @@ internal static class FeatureLevel
     /// <summary>The first level at which a node's own snapshot may refer to value files instead of containing large values.</summary>
     public const int ValueFiles = 5;
 
+    /// <summary>The first level at which an operator can give up lost values.</summary>
+    public const int LostValues = 6;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 5;
+    public const int Current = 6;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

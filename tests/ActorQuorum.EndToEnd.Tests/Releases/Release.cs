@@ -13,7 +13,7 @@ internal sealed record Release(string Commit, string Command, int Level)
 {
     /// <summary>The releases that are tested, oldest first. Each adds a build and a rolling upgrade to CI.</summary>
     public static readonly IReadOnlyList<Release> All =
-        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("a8279cea", "aq", 3), new("b7d8b595", "aq", 4)];
+        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5)];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();
