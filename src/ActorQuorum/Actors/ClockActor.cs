@@ -18,6 +18,9 @@ internal enum ClockMessage
 /// </summary>
 internal sealed class ClockActor(NodeContext context) : TurnActor(context, int.MaxValue)
 {
+    /// <summary>Clock ticks per heartbeat interval. More would make election deadlines more precise, but wake an idle node more.</summary>
+    public const int TicksPerHeartbeat = 2;
+
     /// <summary>
     /// Timer events per NodeActor tick, which gives one tick per heartbeat interval. That is often enough for request deadlines, and
     /// lets an idle node sleep longer.

@@ -65,6 +65,9 @@ internal sealed class NodeSetup(
 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
+    /// <summary>Returns the total time for which the garbage collector has paused the process. Zero in the simulator.</summary>
+    public Func<TimeSpan> GetCollectorPauses { get; init; } = static () => TimeSpan.Zero;
+
     public NodeTally Tally { get; init; } = new();
 
     public ILogger Logger { get; } = getLogger("ActorQuorum.Node");

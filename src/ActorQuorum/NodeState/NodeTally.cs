@@ -58,6 +58,12 @@ internal sealed class NodeTally
 
     public DurationTally FsyncSeconds { get; } = new();
 
+    /// <summary>How late each tick of the clock reached the ElectionActor.</summary>
+    public DurationTally LoopDelaySeconds { get; } = new();
+
+    /// <summary>How long the garbage collector paused the process between two ticks, if it did.</summary>
+    public DurationTally CollectorPauseSeconds { get; } = new();
+
     /// <summary>The number of entries written with one flush.</summary>
     public Histogram<long>? BatchEntries { get; set; }
 

@@ -20,8 +20,13 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private readonly NodeFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
     private readonly EntryReader _reader = new(context, node);
+    private readonly PauseWatch _pauses = new(
+        node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat, node.Options.Election.Timeout, node.GetCollectorPauses,
+        node.Tally.LoopDelaySeconds, node.Tally.CollectorPauseSeconds);
+
     private readonly HashSet<MemberId> _sendingSnapshotsTo = [];
     private bool _hasSnapshotArrived;
+    private bool _hasHadLeader;
     private long _lastSentToApply;
 
     protected override void Handle(object message)
@@ -73,7 +78,9 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         SendToNodeActor(effects, before, status);
         foreach (var change in effects.RoleChanges)
         {
-            _roles.Write(change);
+            // A node that is starting pauses often, and its first election needs no explanation.
+            _roles.Write(change, _hasHadLeader ? _pauses.Describe(_context.Now) : null);
+            _hasHadLeader |= !change.Leader.IsNone;
             _priorities.OnRoleChange(change);
             node.Tally.RecordRoleChange(change);
             node.View.Announce(change);
@@ -109,6 +116,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private void OnTick(Tick tick)
     {
         _context.Clock.Tell(ClockMessage.ElectionTicked);
+        _pauses.OnTick(_context.Now);
         Step(tick);
         if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);

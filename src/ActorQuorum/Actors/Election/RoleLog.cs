@@ -12,7 +12,9 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
     /// <summary>Whether this node has been the leader and has not heard from another leader since.</summary>
     private bool _wasLastLeader;
 
-    public void Write(RoleChange change)
+    /// <param name="change">The change.</param>
+    /// <param name="pause">Describes a recent pause of this node, or is null.</param>
+    public void Write(RoleChange change, string? pause = null)
     {
         if (change.To == Role.Leader) _wasLastLeader = true;
         else if (!change.Leader.IsNone) _wasLastLeader = false;
@@ -30,11 +32,13 @@ internal sealed class RoleLog(ILogger logger, string self, Func<MemberId, string
             // A follower that timed out and then heard from the same leader again has nothing new to log.
             if (change.Leader.IsNone || _followed == (change.Leader, change.Term)) return;
             _followed = (change.Leader, change.Term);
-            logger.LogInformation("{Node} follows {Leader} term {Term}", self, nameOf(change.Leader), change.Term);
+            if (pause is null) logger.LogInformation("{Node} follows {Leader} term {Term}", self, nameOf(change.Leader), change.Term);
+            else logger.LogInformation("{Node} follows {Leader} term {Term} ({Reason})", self, nameOf(change.Leader), change.Term, pause);
         }
         else
         {
-            logger.LogInformation("{Node} {From} → {To} term {Term} ({Reason})", self, from, change.To, change.Term, Reason(change));
+            var reason = pause is null ? Reason(change) : $"{Reason(change)}; {pause}";
+            logger.LogInformation("{Node} {From} → {To} term {Term} ({Reason})", self, from, change.To, change.Term, reason);
         }
     }
 

@@ -14,9 +14,6 @@ namespace ActorQuorum.Node.Instances;
 /// <summary>A node's five actors. This is the one place that assembles them, in production and in the simulator.</summary>
 internal sealed class NodeActors
 {
-    /// <summary>Clock ticks per heartbeat interval. More would make election deadlines more precise, but wake an idle node more.</summary>
-    private const int TicksPerHeartbeat = 2;
-
     private readonly ITimer _timer;
 
     public NodeActors(NodeContext context, NodeSetup node)
@@ -33,7 +30,7 @@ internal sealed class NodeActors
         context.Clock = context.Start("clock", () => new ClockActor(context));
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
-        var period = node.Options.Election.Heartbeat / TicksPerHeartbeat;
+        var period = node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat;
         _timer = context.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, period, period);
     }
 

@@ -117,6 +117,7 @@ internal sealed partial class NodeInstance
                 },
                 Memory = services.Memory,
                 Tally = services.Tally,
+                GetCollectorPauses = GC.GetTotalPauseDuration,
             };
             var view = setup.View;
             view.Origin = services.Origin;

@@ -65,6 +65,8 @@ internal sealed class NodeInstruments : IDisposable
         Gauge(
             "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read.",
             () => Math.Max(0, View.State.View.Compacted));
+        tally.LoopDelaySeconds.Instrument = Durations("actorquorum.loop.delay", "How late the event loop handles a tick of the clock.");
+        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Pauses of the process for garbage collection.");
     }
 
     private void AddRequestInstruments(NodeTally tally)
