@@ -49,6 +49,9 @@ public sealed record StorageOptions
     /// <summary>The total size at which new values are written. Only tests and the simulator change it.</summary>
     internal int ValueBatchBytes { get; init; } = 256 << 10;
 
+    /// <summary>Replaces the default of <see cref="GetOvershootBytes"/>. Only tests and the simulator set it.</summary>
+    internal long? OvershootBytes { get; init; }
+
     /// <summary>The size of the newest entries, which stay in memory. Only tests and the simulator change it.</summary>
     internal long LogMemoryBytes { get; init; } = 8 << 20;
 
@@ -66,6 +69,9 @@ public sealed record StorageOptions
 
     /// <summary>How many bytes of values a watch may load at once: about as much as a store without a disk can hold.</summary>
     internal long GetWatchBytes() => Math.Clamp(QuotaBytes ?? 0, AvailableBytes / 4, AvailableBytes / 2);
+
+    /// <summary>How far the commands that are in the log together can take the store beyond its quota.</summary>
+    internal long GetOvershootBytes() => OvershootBytes ?? AvailableBytes / 32;
 
     internal long GetCacheBytes() => CacheSizeBytes ?? Math.Min(AvailableBytes / 16, 128 << 20);
 }

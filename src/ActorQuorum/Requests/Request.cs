@@ -69,6 +69,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public string? Processor { get; set; }
 
+    /// <summary>The most memory that the command can add to the store. Null until the leader has estimated it.</summary>
+    public long? GrowthBytes { get; set; }
+
     public TimeSpan Deadline { get; set; }
 
     public RequestStage Stage { get; set; }

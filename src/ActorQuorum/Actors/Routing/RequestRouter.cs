@@ -17,6 +17,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
 
     private readonly RequestOutbox _outbox = new(node.Peers, node.Memory);
     private readonly NodeSession _session = new(node, pending);
+    private readonly PendingGrowth _growth = new(node.View, node.Options.Log.GetOvershootBytes());
     private readonly List<Request> _reads = [];
     private readonly List<(long RequestId, long Index)> _waits = [];
     private ShutdownReason? _shutdown;
@@ -80,6 +81,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         _leader = turn.Status.Leader;
         foreach (var refused in turn.Refused)
         {
+            _growth.Remove(refused.RequestId);
             if (pending.Find(refused.RequestId) is not { Stage: RequestStage.InCore } request) continue;
             if (!refused.IsOverloaded) pending.Requeue(request);
             else
@@ -101,6 +103,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
 
     public void OnWaitEnded(EndedWait wait)
     {
+        _growth.Remove(wait.RequestId);
         if (pending.Find(wait.RequestId) is not { } request) return;
         if (wait.End == WaitEnd.Applied)
         {
@@ -220,7 +223,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         foreach (var duty in duties)
             if (duty.Admit(request) is { } hold)
                 return hold;
-        return null;
+        return request.Kind == RequestKind.Command && _leader == node.Self ? _growth.Admit(request) : null;
     }
 
     private void RouteToCore(Request request)
@@ -230,6 +233,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         if (request.Kind == RequestKind.Command)
         {
             node.Tally.Proposals++;
+            _growth.Add(request);
             context.Election.Tell(new Propose(request.Id, request.Outgoing));
         }
         else if (request.IsQuery)

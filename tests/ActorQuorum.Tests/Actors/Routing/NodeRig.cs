@@ -38,6 +38,7 @@ internal sealed class NodeRig
         var options = TestSetup.Options with
         {
             Election = new() { Timeout = SilenceTimeout },
+            Log = new() { OvershootBytes = processors.Length == 0 ? 1000 : null },
             Limits = new() { PendingRequests = (int)MaxPending, PendingSizeBytes = MaxPendingBytes, TurnMessages = 8 },
         };
         Node = TestSetup.Create(Peers, options, store, seed);
@@ -142,7 +143,7 @@ internal sealed class NodeRig
 
     public (Request Request, RecordedReply Reply) Change(MembershipChange change) => Ask(RequestKind.Change, change.Encode(), null);
 
-    private (Request Request, RecordedReply Reply) Ask(RequestKind kind, ReadOnlyMemory<byte> payload, TimeSpan? timeout)
+    public (Request Request, RecordedReply Reply) Ask(RequestKind kind, ReadOnlyMemory<byte> payload, TimeSpan? timeout)
     {
         var reply = new RecordedReply();
         var request = new Request(kind, Consistency.Linearizable, payload, timeout ?? TimeSpan.FromSeconds(7), reply);

@@ -1,0 +1,62 @@
+using ActorQuorum.Commands;
+using ActorQuorum.NodeState;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>
+/// Reserves memory for the commands that the leader has proposed but not applied. The quota alone sees only the applied state. A burst of
+/// small commands could therefore commit more keys than any member can hold, and every restart would replay them.
+/// </summary>
+/// <param name="view">The leader's state.</param>
+/// <param name="overshootBytes">How far the pending commands together can take the store beyond its quota.</param>
+internal sealed class PendingGrowth(NodeView view, long overshootBytes)
+{
+    private static readonly Hold s_wait = new(
+        QuorumError.Overloaded,
+        "overloaded: the store is near storage.quota, so the leader applies earlier writes first; retry, or send fewer at a time",
+        CanWait: true);
+
+    private static readonly Hold s_full = new(
+        QuorumError.NoSpace, "the store has exceeded its memory quota; delete keys or users, or raise storage.quota", CanWait: false);
+
+    private readonly Dictionary<long, long> _reserved = [];
+    private long _reservedBytes;
+    private long _term;
+
+    /// <summary>Returns null if the command fits. A command that cannot add keys always fits.</summary>
+    public Hold? Admit(Request request)
+    {
+        var growthBytes = request.GrowthBytes ??= CommandGrowth.GetMaxBytes(request.Payload);
+        if (growthBytes == 0) return null;
+        var (state, term) = (view.State, view.Core.Term);
+        if (term != _term)
+        {
+            // Entries of an earlier term may never be applied.
+            _reserved.Clear();
+            (_reservedBytes, _term) = (0, term);
+        }
+
+        var freeBytes = state.QuotaBytes - (state.SizeBytes - state.PinnedBytes);
+
+        // Users and roles can be added beyond the quota, so that an operator can act, but not without limit.
+        if (freeBytes < -overshootBytes && Command.TryDecode(request.Payload, out var kind, out _) && kind == CommandKind.Auth)
+            return s_full;
+
+        // The entries of an earlier leader may have reserved all that is free.
+        if (state.AppliedTerm != term) freeBytes = Math.Min(freeBytes, 0);
+        return _reservedBytes == 0 || _reservedBytes + growthBytes - overshootBytes <= freeBytes ? null : s_wait;
+    }
+
+    public void Add(Request request)
+    {
+        if (request.GrowthBytes is not (> 0 and var growthBytes)) return;
+        if (_reserved.TryAdd(request.Id, growthBytes)) _reservedBytes += growthBytes;
+    }
+
+    /// <summary>Ends the reservation of a command that was applied, replaced or refused. A caller that gives up does not end it.</summary>
+    public void Remove(long requestId)
+    {
+        if (_reserved.Remove(requestId, out var growthBytes)) _reservedBytes -= growthBytes;
+    }
+}

@@ -1,0 +1,58 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Requests;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>An upper bound for the memory that a command adds to the store. Deletes count as nothing, because they must go on.</summary>
+internal static class CommandGrowth
+{
+    /// <summary>The overhead of a new key with a lease, or of a lease.</summary>
+    private const int ItemBytes = 250;
+
+    /// <summary>The encoded size of the smallest put in a txn.</summary>
+    private const int MinPutBytes = 7;
+
+    /// <summary>A txn up to this size is not parsed. It counts as if it consisted of the smallest puts.</summary>
+    private const int MaxUnparsedBytes = 1 << 10;
+
+    public static long GetMaxBytes(ReadOnlyMemory<byte> command) => !Command.TryDecode(command, out var kind, out var request)
+        ? 0
+        : kind switch
+        {
+            CommandKind.Put or CommandKind.LeaseGrant => ItemBytes + request.Length,
+            CommandKind.Txn when request.Length <= MaxUnparsedBytes => (request.Length / MinPutBytes * ItemBytes) + request.Length,
+            CommandKind.Txn when TxnFields.Parse(request, TxnFields.OperationLimit, out var txn) && CountPuts(txn) is > 0 and var puts =>
+                (puts * ItemBytes) + request.Length,
+            CommandKind.Process => ProcessorTransaction.WriteLimitBytes + ((long)ProcessorTransaction.OperationLimit * ItemBytes),
+
+            // Names are held as UTF-16.
+            CommandKind.Auth when Adds(request) => ItemBytes + (2L * request.Length),
+            _ => 0,
+        };
+
+    private static long CountPuts(TxnFields txn) => Math.Max(CountPuts(txn.Success), CountPuts(txn.Failure));
+
+    private static long CountPuts(ReadOnlySpan<TxnOperation> operations)
+    {
+        var puts = 0L;
+        foreach (ref readonly var operation in operations)
+            puts += operation.Kind == TxnOperationKind.Put ? 1 : operation.Nested is { } nested ? CountPuts(nested) : 0;
+        return puts;
+    }
+
+    private static bool Adds(ReadOnlyMemory<byte> authChange)
+    {
+        try
+        {
+            return AuthChange.Parser.ParseFrom(authChange.Span).Kind is AuthChange.Types.Kind.AddUser or AuthChange.Types.Kind.AddRole
+                or AuthChange.Types.Kind.GrantRole or AuthChange.Types.Kind.GrantPermission;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return false;
+        }
+    }
+}
