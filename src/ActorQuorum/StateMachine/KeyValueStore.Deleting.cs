@@ -56,28 +56,5 @@ internal sealed partial class KeyValueStore
         return ToResult(answer);
     }
 
-    /// <summary>Lazily enumerates the keys of a range, in batches.</summary>
-    private static IEnumerable<byte[]> FindKeys(KeyIndexRoot index, KeyInterval interval)
-    {
-        var batch = FindBatch(index, interval);
-        while (batch.Count > 0)
-        {
-            foreach (var key in batch) yield return key;
-            batch = FindBatch(index, new KeyInterval((byte[])[.. batch[^1], 0], interval.RangeEnd));
-        }
-    }
-
-    private static List<byte[]> FindBatch(KeyIndexRoot index, KeyInterval interval)
-    {
-        var keys = new List<byte[]>(DeletesPerStep);
-        foreach (var slot in index.Scan(interval))
-        {
-            keys.Add(slot.Key);
-            if (keys.Count == DeletesPerStep) break;
-        }
-
-        return keys;
-    }
-
     private sealed record LongWrite(IEnumerator<byte[]> KeysToDelete, EncodedAnswer Answer);
 }

@@ -37,7 +37,7 @@ internal sealed partial class KeyValueStore
             return kind switch
             {
                 CommandKind.Put => Put(request),
-                CommandKind.DeleteRange => DeleteRange(request),
+                CommandKind.DeleteRange => DeleteRange(index, request),
                 CommandKind.Txn => Txn(index, request),
                 _ => Process(index, request),
             };
@@ -52,19 +52,21 @@ internal sealed partial class KeyValueStore
     private CommandResult Put(ReadOnlyMemory<byte> request) =>
         PutFields.Read(request, out var fields) is { } refusal ? refusal.At(_revision) : Complete(Prepared.Apply(_index, fields));
 
-    private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
+    private CommandResult? DeleteRange(long index, ReadOnlyMemory<byte> request)
     {
         if (DeleteRangeFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
+        var count = _index.Current.Count(fields.Interval);
+        if (count == 0) return Answer(default);
 
-        // The response needs only the number of deleted keys, so the keys themselves can be enumerated lazily.
-        if (!fields.Interval.IsSingle && !fields.WantsPrevious && _index.Current.Count(fields.Interval) is > DeletesPerStep and var count)
+        // Building a long response would delay the other actors.
+        if (fields.WantsPrevious && count > DeletesPerStep)
         {
-            var keys = FindKeys(_index.Freeze(), fields.Interval);
-            return Delete(keys, count, KeyValueAnswer.DeleteRange(count, default, 0, _answerMemory), _index.Leases);
+            Postpone(index, CommandKind.DeleteRange, request);
+            return Fork();
         }
 
-        return KeyValueEdits.FindKeysToDelete(_index.Current, fields, _answerLimitBytes, _answerMemory, out var deleted) is { } answer
-            ? Delete(deleted.Select(slot => slot.Key), deleted.Count, answer, _index.Leases)
+        return KeyValueAnswer.DeleteRange(_index.Current, fields, count, _answerLimitBytes, _answerMemory) is { } answer
+            ? Delete(KeyValueEdits.FindKeys(_index, fields.Interval), count, answer, _index.Leases)
             : Refusal.AnswerTooLarge.At(_revision);
     }
 

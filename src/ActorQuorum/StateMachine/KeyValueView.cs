@@ -63,7 +63,7 @@ internal sealed class KeyValueView(
             CommandKind.Range => Range(request),
             CommandKind.Txn => Txn(request),
             CommandKind.LeaseKeys => GetLeaseKeys(request),
-            CommandKind.Leases => Answer(LeaseAnswers.EncodeIds(Index.Leases)),
+            CommandKind.Leases => ToResult(LeaseAnswers.EncodeIds(Index.Leases, memory)),
             CommandKind.LeaseAccess => Answer(default),
             CommandKind.Alarm => ListAlarms(request),
             CommandKind.HashKV => Hash(request),
@@ -178,7 +178,7 @@ internal sealed class KeyValueView(
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
-        : Index.Leases.Find(fields.Id) is { } lease ? Answer(LeaseAnswers.EncodeKeys(lease))
+        : Index.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseAnswers.EncodeKeys(lease, memory))
         : Refusal.NoSuchLease.At(Revision);
 
     private CommandResult ToResult(EncodedAnswer answer) => answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemory.At(Revision);

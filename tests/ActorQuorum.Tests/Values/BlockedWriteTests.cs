@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Requests;
@@ -20,7 +19,6 @@ public sealed class BlockedWriteTests
     private static Dictionary<string, ReadOnlyMemory<byte>> Commands => new()
     {
         ["put with the previous value"] = Command.Encode(CommandKind.Put, Txns.Put("a", wantsPrevious: true).RequestPut),
-        ["put that keeps the value"] = Command.Encode(CommandKind.Put, new PutRequest { Key = Txns.Bytes("a"), IgnoreValue = true }),
         ["delete"] = Command.Encode(CommandKind.DeleteRange, Txns.Delete("a", "z", wantsPrevious: true).RequestDeleteRange),
         ["comparison"] = StoredText.CompareAndSet("a", s_value, "new"),
         ["read after a write"] = Command.Encode(CommandKind.Txn, Txns.Do(Txns.Put("b", s_value), Txns.Nested(Txns.Get("a", "z")))),

@@ -23,7 +23,7 @@ internal abstract class ValueSource
 /// </summary>
 internal abstract class StoredValue
 {
-    /// <summary>The bytes, or the <see cref="ValueSource"/> that has them.</summary>
+    /// <summary>The bytes, the <see cref="ValueSource"/> that has them, or the value whose bytes this one shares.</summary>
     private volatile object _holder;
     private long _location;
     private uint _crc;
@@ -38,6 +38,9 @@ internal abstract class StoredValue
     protected StoredValue(in ValueReference reference) =>
         (_holder, _location, ValueLength, _crc) = (reference.Source, reference.Location, reference.Length, reference.Crc);
 
+    /// <summary>Shares the bytes of another value, without reading them. The two then move together.</summary>
+    protected StoredValue(StoredValue other) => (_holder, ValueLength) = (other.Origin ?? other, other.ValueLength);
+
     public int ValueLength { get; }
 
     /// <summary>The bytes. Getting them can read the disk.</summary>
@@ -45,15 +48,21 @@ internal abstract class StoredValue
     public ReadOnlyMemory<byte> Value => Read(keeps: true);
 
     /// <summary>The place on the disk, or null while the value is in memory.</summary>
-    public ValueReference? Reference => _holder is ValueSource source ? new(source, Volatile.Read(ref _location), ValueLength, _crc) : null;
+    public ValueReference? Reference =>
+        _holder is ValueSource source ? new(source, Volatile.Read(ref _location), ValueLength, _crc) : Origin?.Reference;
 
     /// <summary>The checksum of the bytes. Getting it never reads the disk.</summary>
-    public uint Crc => _holder is byte[] bytes ? Crc32C.Append(0, bytes) : _crc;
+    public uint Crc => _holder is byte[] bytes ? Crc32C.Append(0, bytes) : Origin?.Crc ?? _crc;
+
+    private StoredValue? Origin => _holder as StoredValue;
+
+    /// <summary>The bytes, or their source.</summary>
+    private object Holder => _holder is var holder && holder is StoredValue origin ? origin._holder : holder;
 
     /// <inheritdoc cref="Value"/>
     public ReadOnlyMemory<byte> Read(bool keeps)
     {
-        var holder = _holder;
+        var holder = Holder;
         if (holder is not ValueSource source) return (byte[])holder;
         var bytes = GC.AllocateUninitializedArray<byte>(ValueLength);
         source.Read(this, bytes, keeps);
@@ -63,7 +72,7 @@ internal abstract class StoredValue
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
     public void CopyTo(Span<byte> into)
     {
-        var holder = _holder;
+        var holder = Holder;
         if (holder is ValueSource source) source.Read(this, into, keeps: true);
         else ((byte[])holder).CopyTo(into);
     }
@@ -71,8 +80,9 @@ internal abstract class StoredValue
     /// <summary>Points to a copy that has been written. The bytes in memory become garbage.</summary>
     public void MoveTo(ValueSource source, long location)
     {
-        _crc = Crc;
-        Volatile.Write(ref _location, location);
-        _holder = source;
+        var owner = Origin ?? this;
+        owner._crc = Crc;
+        Volatile.Write(ref owner._location, location);
+        owner._holder = source;
     }
 }

@@ -10,7 +10,7 @@ internal sealed class KeyHistory
     private const int VersionBytes = 100;
 
     /// <summary>The versions of the revision in progress. They are not yet visible to readers and can be undone.</summary>
-    private readonly List<KeyVersion> _pending = [];
+    private List<KeyVersion> _pending = [];
     private bool _isInOrder = true;
     private int _appendedCount;
 
@@ -69,11 +69,10 @@ internal sealed class KeyHistory
         _pending.Add(version);
     }
 
-    /// <summary>Copies the revision in progress from another history. This history must have no pending changes.</summary>
+    /// <summary>Takes over the revision in progress from another history. This history must have no pending changes.</summary>
     public void AdoptPending(KeyHistory other)
     {
-        _pending.AddRange(other._pending);
-        _isInOrder = other._isInOrder;
+        (_pending, other._pending, _isInOrder) = (other._pending, _pending, other._isInOrder);
     }
 
     /// <summary>Removes the versions of the revision in progress.</summary>
@@ -185,20 +184,26 @@ internal sealed class KeyHistory
     public void SortPending()
     {
         if (_isInOrder) return;
-        var latest = new SortedDictionary<byte[], KeyVersion>(KeyOrder.Instance);
-        foreach (var version in _pending)
-        {
-            latest[version.Key] = version;
-        }
 
-        _pending.Clear();
-        _pending.AddRange(latest.Values);
+        // A txn can change a key several times. Only its last version stays, which is not the predecessor of another one.
+        _pending.Sort(static (left, right) =>
+            left.Key.AsSpan().SequenceCompareTo(right.Key) is not 0 and var order ? order : GetDepth(right).CompareTo(GetDepth(left)));
+        var kept = 0;
+        for (var i = 0; i < _pending.Count; i++)
+            if (kept == 0 || !_pending[i].Key.AsSpan().SequenceEqual(_pending[kept - 1].Key))
+                _pending[kept++] = _pending[i];
+        _pending.RemoveRange(kept, _pending.Count - kept);
         _isInOrder = true;
     }
+
+    /// <summary>Counts the earlier versions of a key in the same revision.</summary>
+    private static int GetDepth(KeyVersion version) =>
+        version.Older is { } older && older.ModRevision == version.ModRevision ? 1 + GetDepth(older) : 0;
 
     private void Clear()
     {
         _pending.Clear();
+        if (_pending.Capacity > HistoryChunk.Length) _pending.Capacity = HistoryChunk.Length;
         (_isInOrder, _appendedCount) = (true, 0);
     }
 
@@ -257,12 +262,5 @@ internal sealed class KeyHistory
             _next++;
             return true;
         }
-    }
-
-    private sealed class KeyOrder : IComparer<byte[]>
-    {
-        public static readonly KeyOrder Instance = new();
-
-        public int Compare(byte[]? x, byte[]? y) => x.AsSpan().SequenceCompareTo(y);
     }
 }

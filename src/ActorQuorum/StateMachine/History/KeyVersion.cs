@@ -19,6 +19,11 @@ internal sealed class KeyVersion : StoredValue
     private KeyVersion(byte[] key, long revision, long createRevision, long version, in ValueReference value, long lease)
         : base(value) => (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
 
+    private KeyVersion(KeyVersion older, long revision, long lease)
+        : base(older) =>
+        (Key, ModRevision, CreateRevision, Version, Lease, _older) =
+            (older.Key, revision, older.CreateRevision, older.Version + 1, lease, older);
+
     /// <summary>The key. All versions of a key share one array.</summary>
     public byte[] Key { get; }
 
@@ -46,6 +51,9 @@ internal sealed class KeyVersion : StoredValue
         older is { IsLive: true }
             ? new KeyVersion(key, revision, older.CreateRevision, older.Version + 1, value, lease, older)
             : new KeyVersion(key, revision, revision, 1, value, lease, older);
+
+    /// <summary>Creates the successor of a live version, with the same value. It neither reads nor copies that value.</summary>
+    public static KeyVersion KeepValue(KeyVersion older, long revision, long lease) => new(older, revision, lease);
 
     public static KeyVersion Tombstone(byte[] key, KeyVersion older, long revision) => new(key, revision, 0, 0, default, 0, older);
 

@@ -73,6 +73,11 @@ internal sealed class KeyIndex
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0) =>
         Apply(new Edit(key, value, revision, lease, isDelete: false));
 
+    /// <summary>Adds a version of a live key that shares the value of its predecessor.</summary>
+    public void KeepValue(KeyVersion current, long revision, long lease) => Apply(Sizes.BelongsOnDisk(current)
+        ? new Edit(current.Key, default, revision, lease, isDelete: false) { KeepsValue = true }
+        : new Edit(current.Key, current.Value, revision, lease, isDelete: false));
+
     /// <summary>Deletes a live key by adding a tombstone.</summary>
     public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new Edit(key, default, revision, lease: 0, isDelete: true));
 
@@ -123,7 +128,7 @@ internal sealed class KeyIndex
     {
         var root = Write(_root, ref edit, isRightmost: true);
         History.Add(edit.NewVersion!);
-        if (Sizes.BelongsOnDisk(edit.NewVersion!)) Unwritten.Add(edit.NewVersion!);
+        if (Sizes.BelongsOnDisk(edit.NewVersion!) && !edit.KeepsValue) Unwritten.Add(edit.NewVersion!);
         VersionsWritten++;
         _live += edit.LiveDelta;
         Sizes = Sizes.With(edit.NewVersion!, edit.Previous);
@@ -229,6 +234,8 @@ internal sealed class KeyIndex
 
         public ReadOnlySpan<byte> Key { get; } = key;
 
+        public bool KeepsValue { get; init; }
+
         public KeyVersion? Previous { get; private set; }
 
         public KeyVersion? NewVersion { get; private set; }
@@ -248,7 +255,9 @@ internal sealed class KeyIndex
             }
 
             LiveDelta = older is { IsLive: true } ? 0 : 1;
-            return NewVersion = KeyVersion.Put(storedKey, older, _revision, _value, _lease);
+            return NewVersion = KeepsValue
+                ? KeyVersion.KeepValue(older!, _revision, _lease)
+                : KeyVersion.Put(storedKey, older, _revision, _value, _lease);
         }
     }
 }

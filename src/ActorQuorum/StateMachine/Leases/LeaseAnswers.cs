@@ -1,5 +1,6 @@
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.StateMachine.Leases;
 
@@ -37,21 +38,23 @@ internal static class LeaseAnswers
         return (ttl, granted);
     }
 
-    public static ReadOnlyMemory<byte> EncodeKeys(Lease lease)
+    public static EncodedAnswer EncodeKeys(Lease lease, MemoryBudget memory)
     {
         long size = 0;
         foreach (var key in lease.Keys) size += WireWriter.LengthFieldSize(key.Length);
-        var payload = new byte[size];
+        if (!KeyValueAnswer.TryAllocate(size, memory, out var payload)) return new(size, default);
+        using var charge = new KeyValueAnswer.Charge(payload, memory);
         var writer = new WireWriter(payload);
         foreach (var key in lease.Keys) writer.Bytes(5, key);
-        return payload;
+        return new(size, payload);
     }
 
-    public static ReadOnlyMemory<byte> EncodeIds(LeaseTable leases)
+    public static EncodedAnswer EncodeIds(LeaseTable leases, MemoryBudget memory)
     {
         long size = 0;
         foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));
-        var payload = new byte[size];
+        if (!KeyValueAnswer.TryAllocate(size, memory, out var payload)) return new(size, default);
+        using var charge = new KeyValueAnswer.Charge(payload, memory);
         var writer = new WireWriter(payload);
         foreach (var lease in leases.All)
         {
@@ -59,6 +62,6 @@ internal static class LeaseAnswers
             writer.Number(1, lease.Id);
         }
 
-        return payload;
+        return new(size, payload);
     }
 }

@@ -2,6 +2,7 @@ using System.Collections;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Processors;
@@ -23,11 +24,15 @@ public sealed class ProcessorTransaction
     /// <summary>The maximum size of a result.</summary>
     public const int ResultLimitBytes = 1 << 20;
 
+    /// <summary>Of the values that a handler reads from the disk, it can keep this many bytes in memory.</summary>
+    internal const int KeptReadBytes = 4 << 20;
+
     private readonly KeyIndex _index;
     private readonly HashSet<Bytes> _writtenKeys = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private int _operations;
     private long _writtenBytes;
+    private long _readBytes;
     private bool _isClosed;
 
     internal ProcessorTransaction(KeyIndex index, long revision)
@@ -87,7 +92,7 @@ public sealed class ProcessorTransaction
     /// <param name="range">The range of keys.</param>
     /// <param name="limit">The maximum number of keys to return.</param>
     /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
-    /// <remarks>A value is read from the disk when the list returns it, so a loop holds only one value in memory.</remarks>
+    /// <remarks>A value is read from the disk when the list returns it. The values need not fit in memory together.</remarks>
     public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range, int limit = 1000)
     {
         ArgumentNullException.ThrowIfNull(range);
@@ -117,11 +122,16 @@ public sealed class ProcessorTransaction
     /// <summary>Disables the transaction after the handler has returned.</summary>
     internal void Close() => _isClosed = true;
 
-    private Bytes Read(StoredValue value)
+    private Bytes Read(KeyVersion version) =>
+        _index.Sizes.BelongsOnDisk(version) && (_readBytes += version.ValueLength) > KeptReadBytes
+            ? new(new CollectableValue(() => Load(version)).Memory)
+            : new(Load(version));
+
+    private ReadOnlyMemory<byte> Load(KeyVersion version)
     {
         try
         {
-            return new(value.Value);
+            return version.Value;
         }
         catch (ValueUnavailableException failure)
         {

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Requests;
@@ -32,20 +33,29 @@ internal static class KeyValueAnswer
         return new EncodedAnswer(size, payload);
     }
 
-    public static EncodedAnswer DeleteRange(int deleted, ReadOnlySpan<IndexSlot> previous, long previousSizeBytes, MemoryBudget? memory)
+    /// <summary>Encodes the response to a delete that has not been applied yet. Returns null if it would be too large.</summary>
+    public static EncodedAnswer? DeleteRange(
+        KeyIndexRoot root, in DeleteRangeFields fields, int deleted, long sizeLimitBytes, MemoryBudget? memory)
     {
-        var size = WireWriter.NumberFieldSize((ulong)deleted) + previousSizeBytes;
+        var size = 0L;
+        for (var sizing = root.Scan(fields.Interval); fields.WantsPrevious && sizing.MoveNext();)
+        {
+            size += GetSize(sizing.Current, keysOnly: false);
+            if (size > sizeLimitBytes) return null;
+        }
+
+        size += WireWriter.NumberFieldSize((ulong)deleted);
         if (!TryAllocate(size, memory, out var payload))
         {
-            return new(size, default);
+            return new EncodedAnswer(size, default);
         }
 
         using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         writer.Number(2, deleted);
-        foreach (ref readonly var slot in previous)
+        for (var writing = root.Scan(fields.Interval); fields.WantsPrevious && writing.MoveNext();)
         {
-            Write(ref writer, 3, slot, keysOnly: false);
+            Write(ref writer, 3, writing.Current, keysOnly: false);
         }
 
         return new EncodedAnswer(size, payload);
@@ -103,12 +113,12 @@ internal static class KeyValueAnswer
 
     /// <summary>Encodes keys that have already been collected. Returns null if the response would be too large.</summary>
     public static EncodedAnswer? Range(
-        ReadOnlySpan<IndexSlot> selected, bool keysOnly, bool hasMore, int count, long sizeLimitBytes, MemoryBudget? memory)
+        ReadOnlySpan<KeyVersion> selected, bool keysOnly, bool hasMore, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
         var size = GetTrailerSize(hasMore, count);
-        foreach (ref readonly var slot in selected)
+        foreach (var version in selected)
         {
-            size += GetSize(slot, keysOnly);
+            size += GetSize(new(version.Key, version), keysOnly);
         }
 
         if (size > sizeLimitBytes)
@@ -123,9 +133,9 @@ internal static class KeyValueAnswer
 
         using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
-        foreach (ref readonly var slot in selected)
+        foreach (var version in selected)
         {
-            Write(ref writer, 2, slot, keysOnly);
+            Write(ref writer, 2, new(version.Key, version), keysOnly);
         }
 
         WriteTrailer(ref writer, hasMore, count);

@@ -1,6 +1,3 @@
-using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -13,12 +10,20 @@ namespace ActorQuorum.StateMachine.Requests;
 /// </summary>
 internal static class RangeAnswer
 {
+    /// <summary>Additional room for a sort with a limit, so that a small limit does not sort after every few keys.</summary>
+    private const int SpareKeys = 256;
+
     /// <summary>Returns the response, or null if it would be too large.</summary>
-    public static EncodedAnswer? Encode(KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
+    /// <remarks>
+    /// A query gives up if the budget has no room for the collected keys. A command goes on, because every member must find the same size.
+    /// Only one command runs at a time.
+    /// </remarks>
+    public static EncodedAnswer? Encode(
+        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
     {
         if (revision != KeyIndexRoot.Newest || !fields.IsInKeyOrder)
         {
-            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory);
+            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
         }
 
         if (fields.Interval.IsSingle && !fields.CountOnly)
@@ -33,57 +38,65 @@ internal static class RangeAnswer
     }
 
     private static EncodedAnswer? CollectAndEncode(
-        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory)
+        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
     {
-        var found = new List<IndexSlot>();
-        var count = Collect(root, fields, revision, found);
-
-        // The list and the smaller arrays that it outgrew become garbage.
-        memory?.RecordArrays(found.Capacity * Unsafe.SizeOf<IndexSlot>(), count: 2);
-        var hasMore = fields.Limit > 0 && found.Count > fields.Limit;
-        var selected = CollectionsMarshal.AsSpan(found)[..(hasMore ? (int)fields.Limit : found.Count)];
-        return KeyValueAnswer.Range(selected, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
-    }
-
-    /// <summary>Collects the requested keys in order. If more keys match than the limit allows, the list exceeds the limit.</summary>
-    /// <returns>The number of keys in the interval.</returns>
-    private static int Collect(KeyIndexRoot root, in RangeFields fields, long revision, List<IndexSlot> found)
-    {
-        // As in etcd, a sort target without an order means ascending order.
-        Comparison<IndexSlot>? order = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending
-            ? new SlotOrder(fields.SortTarget, fields.SortOrder == SortOrder.Descending).Compare
-            : null;
-
-        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
-        var isLimitedFirst = order is null || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
-        var needed = fields.Limit is > 0 and < int.MaxValue ? (int)fields.Limit + 1 : int.MaxValue;
-        var count = 0;
+        var (count, matches, sizeBytes) = (0, 0, 0L);
         foreach (var slot in root.Scan(fields.Interval, revision))
         {
             count++;
-            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields) || (isLimitedFirst && found.Count == needed)) continue;
-            found.Add(slot);
-            if (found.Count / 2 < needed) continue;
-
-            // Drop the keys that can no longer be in the answer, so that the list never exceeds twice the needed size.
-            Sort(found, order!);
-            found.RemoveRange(needed, found.Count - needed);
+            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
+            matches++;
+            sizeBytes += KeyValueAnswer.GetSize(slot, fields.KeysOnly);
         }
 
-        if (order is not null) Sort(found, order);
-        return count;
-    }
+        // The size of a complete response does not depend on its order, so one that will not be built needs no sorting.
+        var hasMore = fields.Limit > 0 && matches > fields.Limit;
+        if (!hasMore)
+        {
+            sizeBytes += WireWriter.NumberFieldSize((ulong)count);
+            if (sizeBytes > sizeLimitBytes) return null;
+            if (memory is null || !memory.TryTakeAnswer(sizeBytes)) return new EncodedAnswer(sizeBytes, default);
+            memory.ReturnAnswer(sizeBytes);
+        }
 
-    private static void Sort(List<IndexSlot> found, Comparison<IndexSlot> order)
-    {
+        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
+        var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
+        var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
+        var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
+        var (budget, workBytes) = (isQuery ? memory : null, (long)capacity * VersionSort.GetBytesPerKey(fields.SortTarget));
+        if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(workBytes, default);
         try
         {
-            found.Sort(order);
+            var found = Collect(root, fields, revision, new KeyVersion[capacity], isLimitedFirst);
+            if (isSorted) VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+            if (hasMore && found.Length > fields.Limit) found = found[..(int)fields.Limit];
+            return KeyValueAnswer.Range(found, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
         }
-        catch (InvalidOperationException wrapper) when (wrapper.InnerException is ValueUnavailableException cause)
+        finally
         {
-            throw cause;
+            budget?.ReturnAnswer(workBytes);
         }
+    }
+
+    /// <summary>Collects the keys that can be in the response. Whenever the buffer is full, it drops those beyond the limit.</summary>
+    private static Span<KeyVersion> Collect(
+        KeyIndexRoot root, in RangeFields fields, long revision, KeyVersion[] found, bool isLimitedFirst)
+    {
+        var filled = 0;
+        for (var scan = root.Scan(fields.Interval, revision); found.Length > 0 && scan.MoveNext();)
+        {
+            if (IsOutOfBounds(scan.Current.Newest, fields)) continue;
+            if (filled == found.Length)
+            {
+                if (isLimitedFirst || fields.Limit <= 0 || fields.Limit >= filled) break;
+                VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+                filled = (int)fields.Limit;
+            }
+
+            found[filled++] = scan.Current.Newest;
+        }
+
+        return found.AsSpan(0, filled);
     }
 
     private static bool IsOutOfBounds(KeyVersion version, in RangeFields fields) =>
@@ -91,21 +104,4 @@ internal static class RangeAnswer
         || (fields.MinModRevision != 0 && version.ModRevision < fields.MinModRevision)
         || (fields.MaxCreateRevision != 0 && version.CreateRevision > fields.MaxCreateRevision)
         || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
-
-    // Ties are always broken by ascending key, so that every node returns the same order.
-    private sealed class SlotOrder(SortTarget target, bool isDescending)
-    {
-        public int Compare(IndexSlot left, IndexSlot right)
-        {
-            var order = target switch
-            {
-                SortTarget.Version => left.Newest.Version.CompareTo(right.Newest.Version),
-                SortTarget.Create => left.Newest.CreateRevision.CompareTo(right.Newest.CreateRevision),
-                SortTarget.Mod => left.Newest.ModRevision.CompareTo(right.Newest.ModRevision),
-                SortTarget.Value => left.Newest.Value.Span.SequenceCompareTo(right.Newest.Value.Span),
-                _ => left.Key.AsSpan().SequenceCompareTo(right.Key),
-            };
-            return order == 0 ? left.Key.AsSpan().SequenceCompareTo(right.Key) : isDescending ? -order : order;
-        }
-    }
 }

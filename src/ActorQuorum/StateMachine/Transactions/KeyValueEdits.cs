@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Requests;
@@ -8,28 +8,22 @@ namespace ActorQuorum.StateMachine.Transactions;
 /// <summary>Applies validated writes at a given revision and builds their responses.</summary>
 internal static class KeyValueEdits
 {
+    private const int KeysPerBatch = 1024;
+
     /// <summary>
     /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
     /// </summary>
     public static EncodedAnswer? Put(KeyIndex index, in PutFields fields, long revision, MemoryBudget? memory)
     {
-        var (value, lease) = (fields.Value, fields.Lease);
-        if (fields.NeedsPrevious)
-        {
-            if (!index.Current.TryFind(fields.Key.Span, out var existing))
-            {
-                return null;
-            }
-
-            value = fields.IgnoresValue ? existing.Newest.Value : value;
-            lease = fields.IgnoresLease ? existing.Newest.Lease : lease;
-        }
+        IndexSlot previous = default;
+        var exists = (fields.NeedsPrevious || fields.WantsPrevious) && index.Current.TryFind(fields.Key.Span, out previous);
+        if (fields.NeedsPrevious && !exists) return null;
 
         // Read before writing, so that a value that is not available leaves nothing to undo.
-        var answer = fields.WantsPrevious && index.Current.TryFind(fields.Key.Span, out var previous)
-            ? KeyValueAnswer.Put(previous, memory)
-            : default;
-        index.Put(fields.Key.Span, value, revision, lease);
+        var answer = fields.WantsPrevious && exists ? KeyValueAnswer.Put(previous, memory) : default;
+        var lease = fields.IgnoresLease ? previous.Newest.Lease : fields.Lease;
+        if (fields.IgnoresValue) index.KeepValue(previous.Newest, revision, lease);
+        else index.Put(fields.Key.Span, fields.Value, revision, lease);
         return answer;
     }
 
@@ -37,41 +31,32 @@ internal static class KeyValueEdits
     public static EncodedAnswer? DeleteRange(
         KeyIndex index, in DeleteRangeFields fields, long revision, long answerLimitBytes, MemoryBudget? memory, out int deleted)
     {
-        deleted = 0;
-        if (FindKeysToDelete(index.Current, fields, answerLimitBytes, memory, out var slots) is not { } answer)
+        deleted = index.Current.Count(fields.Interval);
+        if (deleted == 0) return default(EncodedAnswer);
+        if (KeyValueAnswer.DeleteRange(index.Current, fields, deleted, answerLimitBytes, memory) is not { } answer)
         {
+            deleted = 0;
             return null;
         }
 
-        foreach (var slot in slots)
-        {
-            index.Delete(slot.Key, revision);
-        }
-
-        deleted = slots.Count;
+        foreach (var key in FindKeys(index, fields.Interval)) index.Delete(key, revision);
         return answer;
     }
 
-    /// <summary>Collects the keys to delete up front, because the tree must not change during a scan.</summary>
-    /// <returns>The response, or null if it would be too large.</returns>
-    public static EncodedAnswer? FindKeysToDelete(
-        KeyIndexRoot index, in DeleteRangeFields fields, long answerLimitBytes, MemoryBudget? memory, out List<IndexSlot> deleted)
+    /// <summary>Enumerates the keys of a range in small batches. The caller can delete each key that it gets.</summary>
+    public static IEnumerable<byte[]> FindKeys(KeyIndex index, KeyInterval interval)
     {
-        deleted = [];
-        long sizeBytes = 0;
-        foreach (var slot in index.Scan(fields.Interval))
+        for (var batch = new List<byte[]>(); ; interval = new((byte[])[.. batch[^1], 0], interval.RangeEnd))
         {
-            deleted.Add(slot);
-            sizeBytes += fields.WantsPrevious ? KeyValueAnswer.GetSize(slot, keysOnly: false) : 0;
-            if (sizeBytes > answerLimitBytes)
-            {
-                return null;
-            }
+            batch.Clear();
+            FindBatch(index.Current, interval, batch);
+            foreach (var key in batch) yield return key;
+            if (batch.Count < KeysPerBatch) yield break;
         }
+    }
 
-        var previous = CollectionsMarshal.AsSpan(deleted);
-        return deleted.Count == 0
-            ? default(EncodedAnswer)
-            : KeyValueAnswer.DeleteRange(deleted.Count, fields.WantsPrevious ? previous : default, sizeBytes, memory);
+    private static void FindBatch(KeyIndexRoot index, KeyInterval interval, List<byte[]> batch)
+    {
+        for (var scan = index.Scan(interval); batch.Count < KeysPerBatch && scan.MoveNext();) batch.Add(scan.Current.Key);
     }
 }

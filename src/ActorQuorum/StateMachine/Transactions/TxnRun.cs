@@ -127,7 +127,7 @@ internal sealed class TxnRun : IDisposable
     {
         // Once the txn has written, a read at the txn's starting revision is a historical read.
         var readRevision = range.Revision <= 0 || range.Revision == CurrentRevision ? KeyIndexRoot.Newest : range.Revision;
-        var payload = RangeAnswer.Encode(Index, range, readRevision, _bytesLeft, _partMemory);
+        var payload = RangeAnswer.Encode(Index, range, readRevision, _bytesLeft, _partMemory, isQuery: _editor is null);
         Refusal = payload is null ? Refusal.AnswerTooLarge : null;
         return payload;
     }

@@ -1,0 +1,46 @@
+using System.Buffers;
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+
+namespace ActorQuorum.StateMachine.Processors;
+
+/// <summary>
+/// A value that the garbage collector can free while a processor still refers to it. It is read again when it is needed. So a handler that
+/// collects the values of a large range cannot exhaust the memory, which would stop every member at the same entry.
+/// </summary>
+internal sealed class CollectableValue : MemoryManager<byte>
+{
+    private readonly Func<ReadOnlyMemory<byte>> _read;
+    private readonly WeakReference<byte[]> _bytes;
+    private readonly int _length;
+
+    /// <param name="read">Returns the value as a whole array.</param>
+    public CollectableValue(Func<ReadOnlyMemory<byte>> read)
+    {
+        _read = read;
+        var bytes = Read();
+        (_bytes, _length) = (new(bytes), bytes.Length);
+    }
+
+    public override Memory<byte> Memory => CreateMemory(_length);
+
+    public override Span<byte> GetSpan() => GetArray();
+
+    public override MemoryHandle Pin(int elementIndex = 0) => GetArray().AsMemory(elementIndex).Pin();
+
+    public override void Unpin()
+    {
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+    }
+
+    private byte[] GetArray()
+    {
+        if (!_bytes.TryGetTarget(out var bytes)) _bytes.SetTarget(bytes = Read());
+        return bytes;
+    }
+
+    private byte[] Read() => MemoryMarshal.TryGetArray(_read(), out var whole) ? whole.Array! : throw new UnreachableException();
+}
