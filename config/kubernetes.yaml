@@ -65,8 +65,11 @@ spec:
   # Changing this number does not change the members of the cluster.
   replicas: 3
   serviceName: actorquorum-members
-  # A single member never becomes ready, so the pods must not wait for each other. Updates still replace one pod at a time.
+  # A single member never becomes ready, so the pods must not wait for each other.
   podManagementPolicy: Parallel
+  # With Parallel, a rolling update can stop a pod while another one is down, and it ignores the disruption budget.
+  # So a change restarts nothing by itself. Run kubernetes-update.sh after it.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   minReadySeconds: 5
   selector:
     matchLabels: { app.kubernetes.io/name: actorquorum }

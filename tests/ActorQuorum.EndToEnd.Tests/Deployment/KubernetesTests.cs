@@ -18,7 +18,7 @@ public sealed partial class KubernetesTests
 
     [SkippableFact]
     [Trait("Needs", "conda")]
-    public async Task An_API_server_accepts_the_objects_at_the_restricted_security_level()
+    public async Task The_objects_pass_the_restricted_security_level_and_an_update_keeps_the_quorum()
     {
         Skip.IfNot(KubeApiServer.IsInstalled, KubeApiServer.SkipReason);
         await using var store = new RealCluster(1);
@@ -33,6 +33,33 @@ public sealed partial class KubernetesTests
             "apply", "-n", Namespace, "--validate=strict", "--warnings-as-errors", "-f", ConfigFiles.GetPath("kubernetes.yaml"));
 
         applied.Split('\n').Count(line => line.EndsWith(" created", StringComparison.Ordinal)).ShouldBe(s_objects.Count);
+
+        // All pods are created before any is ready, as the first start needs.
+        await using var controllers = server.StartControllers("statefulset,disruption,serviceaccount");
+        var pods = new PlayedKubelet(server, Namespace);
+        await pods.WaitForAsync("old down, old down, old down");
+        foreach (var ordinal in (int[])[1, 2]) await pods.SetReadyAsync(ordinal, true);
+
+        // One member is down. A rolling update would now stop the last pod.
+        await server.KubectlAsync("set", "image", "-n", Namespace, "statefulset/actorquorum", "actorquorum=registry.invalid/new");
+        await using var update = CliProcess.StartProgram(
+            "bash", [ConfigFiles.GetPath("kubernetes-update.sh"), Namespace, .. server.KubectlOptions]);
+        await pods.WaitForAsync("new down, old ready, old ready");
+        await update.WaitForOutputAsync("2 of 3 are ready");
+        await pods.SetReadyAsync(0, true);
+        await pods.WaitForAsync("new ready, old ready, new down");
+
+        // An updated member fails before the restarted one is ready.
+        await pods.SetReadyAsync(0, false);
+        await update.WaitForOutputAsync("1 of 3 are ready");
+        await pods.SetReadyAsync(2, true);
+        await Harness.Eventually.HoldsAsync(
+            "the script waits again", () => update.Output.Split("1 of 3")[^1].Contains("2 of 3"), update.ToString);
+        (await pods.DescribeAsync()).ShouldBe("new down, old ready, new ready");
+        await pods.SetReadyAsync(0, true);
+        await pods.WaitForAsync("new ready, new down, new ready");
+        await pods.SetReadyAsync(1, true);
+        (await update.WaitForExitAsync()).ShouldBe(0, update.ToString());
     }
 
     [Fact]

@@ -4,8 +4,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Kubernetes;
 
 /// <summary>
-/// A real kube-apiserver on loopback, and kubectl for it. No controller or kubelet runs, so objects are validated and stored, and
-/// nothing else happens. Tests that use it have the trait <c>Needs=conda</c>.
+/// A real kube-apiserver on loopback, and kubectl for it. No kubelet runs, and controllers only on request. So objects are validated
+/// and stored, and nothing else happens. Tests that use it have the trait <c>Needs=conda</c>.
 /// </summary>
 internal sealed class KubeApiServer : IAsyncDisposable
 {
@@ -40,6 +40,8 @@ internal sealed class KubeApiServer : IAsyncDisposable
     }
 
     public static bool IsInstalled => Server is not null && Kubectl is not null;
+
+    public string[] KubectlOptions => [$"--kubeconfig={_kubeConfig}", $"--cache-dir={Path.Combine(_folder.Path, "cache")}"];
 
     /// <summary>Starts the server, and waits until it is ready and has its default namespace. It can start again after a stop.</summary>
     /// <param name="etcdEndpoints">The client addresses of the store, as <c>host:port</c> separated by commas.</param>
@@ -76,8 +78,12 @@ internal sealed class KubeApiServer : IAsyncDisposable
         return kubectl.Output;
     }
 
-    public CliProcess StartKubectl(params string[] arguments) => CliProcess.StartProgram(
-        Kubectl!, [$"--kubeconfig={_kubeConfig}", $"--cache-dir={Path.Combine(_folder.Path, "cache")}", .. arguments]);
+    public CliProcess StartKubectl(params string[] arguments) => CliProcess.StartProgram(Kubectl!, [.. KubectlOptions, .. arguments]);
+
+    /// <summary>Starts kube-controller-manager, which comes with the server.</summary>
+    public CliProcess StartControllers(string names) => CliProcess.StartProgram(
+        Path.Combine(Path.GetDirectoryName(Server)!, "kube-controller-manager"),
+        $"--kubeconfig={_kubeConfig}", $"--controllers={names}", "--leader-elect=false", "--secure-port=0");
 
     public override string ToString() => _process?.ToString() ?? "kube-apiserver was not started";
 
