@@ -188,6 +188,8 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     private static string FormatMessage(QuorumError error, CallFailedException e) => error switch
     {
         QuorumError.NoLeader when e.IsTlsError => $"cannot connect: {e.Message}.",
+        QuorumError.NoLeader when e.IsUnreachable =>
+            $"cannot connect: {e.Message}. Check that the nodes are running, and check the endpoints of the client.",
         QuorumError.NoLeader =>
             $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",
         QuorumError.OutcomeUnknown => $"outcome unknown: {e.Address}: {e.Message.TrimEnd('.')}. The write may take effect, now or later.",

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
@@ -9,6 +10,11 @@ namespace ActorQuorum.Cli.Client;
 internal sealed partial class EtcdClient
 {
     private static readonly TimeSpan RoundPause = TimeSpan.FromMilliseconds(200);
+
+    private volatile bool _hasReachedNode;
+
+    /// <summary>Whether calls to a single endpoint are repeated while no endpoint listens. Otherwise they report that at once.</summary>
+    public bool WaitsForListener { get; init; }
 
     /// <summary>The clock for the timeout of <see cref="FollowAsync"/>.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
@@ -54,12 +60,32 @@ internal sealed partial class EtcdClient
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
         new ResumedWatch(_group, timeout).ReadAsync(request, cancellationToken);
 
+    private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
+    {
+        var rounds = new RetryRounds(Stopwatch.GetTimestamp(), Remaining);
+        while (true)
+        {
+            try
+            {
+                var answer = await endpoint.CallAsync(start, Remaining);
+                _hasReachedNode = true;
+                return answer;
+            }
+            catch (CallFailedException e)
+            {
+                if (e.Failure != CallFailure.NotSent || e.IsTlsError) _hasReachedNode = true;
+                if (_hasReachedNode || !WaitsForListener) throw;
+                if (!await rounds.WaitAsync(CallFailedException.Combine([e]), CancellationToken.None)) throw;
+            }
+        }
+    }
+
     private async Task<T> CallWithFailoverAsync<T>(
         Func<Endpoint, Task<T>> call, Func<bool> hasTimedOut, CancellationToken cancellationToken)
     {
         while (true)
         {
-            var reasons = new List<string>();
+            var failures = new List<CallFailedException>();
             foreach (var endpoint in Endpoints)
             {
                 try
@@ -70,7 +96,7 @@ internal sealed partial class EtcdClient
                 }
                 catch (CallFailedException e) when (e.Failure is not (CallFailure.Refused or CallFailure.WrongEndpoint))
                 {
-                    reasons.Add($"{endpoint.Address}: {e.Message}");
+                    failures.Add(e);
                 }
                 catch (CallFailedException e)
                 {
@@ -78,7 +104,7 @@ internal sealed partial class EtcdClient
                 }
             }
 
-            if (hasTimedOut()) throw ToCommandFailure(new(CallFailure.NoQuorum, string.Join("; ", reasons)));
+            if (hasTimedOut()) throw ToCommandFailure(CallFailedException.Combine(failures));
             await Task.Delay(RoundPause, cancellationToken);
         }
     }

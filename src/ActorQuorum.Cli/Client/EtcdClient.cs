@@ -88,10 +88,10 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
         endpoint.CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options), Remaining);
 
     public Task<StatusResponse> StatusAsync(Endpoint endpoint) =>
-        endpoint.CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options), Remaining);
+        AskAsync(endpoint, (node, options) => node.Maintenance.StatusAsync(new(), options));
 
     public Task<DumpResponse> DumpAsync(Endpoint endpoint) =>
-        endpoint.CallAsync((node, options) => node.Debug.DumpAsync(new(), options), Remaining);
+        AskAsync(endpoint, (node, options) => node.Debug.DumpAsync(new(), options));
 
     /// <summary>Logs in, and returns the token; null if the cluster does not use authentication.</summary>
     public async Task<string?> LogInAsync()
@@ -136,6 +136,8 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
     {
         CallFailure.NoQuorum when e.IsTlsError => new(ExitCode.NoQuorum, $"cannot connect: {e.Message}.", e),
+        CallFailure.NoQuorum when e.IsUnreachable => new(
+            ExitCode.NoQuorum, $"cannot connect: {e.Message}. Check that the nodes are running, and check --endpoints.", e),
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,
             $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
@@ -10,23 +11,34 @@ namespace ActorQuorum.Cli.Offline;
 /// </summary>
 internal static class SnapshotDownload
 {
-    /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public static async Task<SnapshotSummary> SaveAsync(IReadOnlyList<Endpoint> endpoints, string path, CancellationToken cancellationToken)
-    {
-        var reasons = new List<string>();
-        foreach (var endpoint in endpoints)
-        {
-            try
-            {
-                return await SaveAsync(endpoint, path, cancellationToken);
-            }
-            catch (CallFailedException e)
-            {
-                reasons.Add($"{endpoint.Address}: {e.Message}");
-            }
-        }
+    private const string Incomplete = "the snapshot download was incomplete";
 
-        throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {string.Join("; ", reasons)}.");
+    /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
+    public static async Task<SnapshotSummary> SaveAsync(
+        IReadOnlyList<Endpoint> endpoints, string path, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var rounds = new RetryRounds(Stopwatch.GetTimestamp(), timeout);
+        while (true)
+        {
+            var failures = new List<CallFailedException>();
+            foreach (var endpoint in endpoints)
+            {
+                try
+                {
+                    return await SaveAsync(endpoint, path, cancellationToken);
+                }
+                catch (CallFailedException e)
+                {
+                    failures.Add(e);
+                }
+            }
+
+            // A download that has begun is not repeated, because it can be large.
+            var failure = CallFailedException.Combine(failures);
+            if (!failures.TrueForAll(e => e.Failure is CallFailure.NotSent or CallFailure.NotTaken)
+                || !await rounds.WaitAsync(failure, cancellationToken))
+                throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
+        }
     }
 
     private static async Task<SnapshotSummary> SaveAsync(Endpoint endpoint, string path, CancellationToken cancellationToken)
@@ -44,7 +56,7 @@ internal static class SnapshotDownload
                     left = piece.RemainingBytes;
                     await file.WriteAsync(piece.Blob.Memory, cancellationToken);
                 }, cancellationToken);
-                if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, "the snapshot download was incomplete");
+                if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, Incomplete) { Address = endpoint.Address };
                 PlatformCalls.FlushData(file.SafeFileHandle, part);
             }
 

@@ -33,6 +33,8 @@ internal enum CallFailure
 internal sealed class CallFailedException(CallFailure failure, string message, Exception? innerException = null)
     : Exception(message, innerException)
 {
+    private const string NoGrpc = "Bad gRPC response";
+
     public CallFailure Failure { get; } = failure;
 
     /// <summary>The address of the endpoint that failed, or null if all endpoints failed.</summary>
@@ -41,5 +43,23 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// <summary>Whether the TLS settings of client and server probably do not match.</summary>
     public bool IsTlsError { get; init; }
 
+    /// <summary>Whether no endpoint has answered. Nothing is then known about the quorum.</summary>
+    public bool IsUnreachable { get; init; }
+
+    /// <summary>Whether all endpoints failed, and one of them may soon do better: it is down, is starting or has no leader.</summary>
+    public bool IsTemporary { get; init; }
+
     public Status? Status => (InnerException as RpcException)?.Status;
+
+    /// <summary>Returns the error for a request that no endpoint has accepted.</summary>
+    public static CallFailedException Combine(List<CallFailedException> failures) =>
+        new(CallFailure.NoQuorum, string.Join("; ", failures.Select(e => $"{e.Address}: {e.Message}")))
+        {
+            IsUnreachable = failures.TrueForAll(e => e.Failure is CallFailure.NotSent or CallFailure.AnswerLost),
+            IsTlsError = failures.Exists(e => e.IsTlsError) && failures.TrueForAll(e => e.Failure == CallFailure.NotSent),
+
+            // A web program answers a method that it lacks with a page, and would do so again.
+            IsTemporary = failures.Exists(e => e.Failure != CallFailure.Unavailable && e.Message != Endpoint.NoClusterMessage)
+                && !failures.Exists(e => e.Failure == CallFailure.AnswerLost && e.Message.Contains(NoGrpc, StringComparison.Ordinal)),
+        };
 }

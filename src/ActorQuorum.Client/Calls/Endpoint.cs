@@ -10,6 +10,8 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>A gRPC channel to the client address of one node.</summary>
 internal sealed class Endpoint : IDisposable
 {
+    public const string NoClusterMessage = "actorquorum: this node is not part of a cluster";
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
     // A node that has completed a TLS handshake is responsive, but may need time to validate the client's certificate.
@@ -17,8 +19,7 @@ internal sealed class Endpoint : IDisposable
 
     // A request rejected with one of these messages had no effect. "etcdserver: server stopped" is not listed, because a node can
     // return it after accepting a write.
-    private static readonly string[] NotTakenMessages =
-        ["etcdserver: no leader", "etcdserver: leader changed", "actorquorum: this node is not part of a cluster"];
+    private static readonly string[] NotTakenMessages = ["etcdserver: no leader", "etcdserver: leader changed", NoClusterMessage];
 
     // Marks permission errors that are specific to one endpoint. Errors about the user's permissions begin with "etcdserver: " instead.
     private const string ActorQuorumPrefix = "actorquorum: ";

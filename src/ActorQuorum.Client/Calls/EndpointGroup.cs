@@ -7,7 +7,7 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>
 /// The endpoints of a cluster. A request goes first to the endpoint that responded most recently, then to the others in order, with
 /// recently failed endpoints last. If no node responds quickly, the slow ones are probed again with a longer timeout. A write is
-/// retried only if the previous attempt is known to have had no effect.
+/// retried only if the previous attempt is known to have had no effect. If no endpoint accepts a request, all are tried again.
 /// </summary>
 /// <param name="endpoints">The endpoints in the order in which they are tried.</param>
 /// <param name="hasLogin">Whether the first call to an endpoint also logs in.</param>
@@ -33,7 +33,10 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
     public IReadOnlyList<Endpoint> Endpoints => endpoints;
 
-    /// <summary>Sends a request to one endpoint after another until one answers.</summary>
+    /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>
+    public bool TriesOnce { get; init; }
+
+    /// <summary>Sends a request to one endpoint after another until one answers, or the timeout ends.</summary>
     /// <param name="start">Starts the call.</param>
     /// <param name="isWrite">Whether the request can have an effect.</param>
     /// <param name="timeout">The total timeout across all endpoints.</param>
@@ -51,13 +54,28 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         var isLastPass = false;
         var failures = new List<CallFailedException>();
         CallFailedException? refusal = null;
+        RetryRounds? rounds = null;
         while (true)
         {
             if (!next.TryDequeue(out var endpoint))
             {
-                if (isLastPass) break;
-                if (late is not null && !useLongTimeout) (next, useLongTimeout) = (late, true);
-                else (next, isLastPass) = (leaderless, true);
+                if (isLastPass)
+                {
+                    if (refusal is not null || TriesOnce) break;
+                    rounds ??= new(startedAt, timeout);
+                    if (!await rounds.WaitAsync(CallFailedException.Combine(failures), cancellationToken).ConfigureAwait(false)) break;
+                    (next, late, useLongTimeout, isLastPass, recentlyUsed) = (new(InOrder()), null, false, false, null);
+                    failures.Clear();
+                }
+                else if (late is not null && !useLongTimeout)
+                {
+                    (next, useLongTimeout) = (late, true);
+                }
+                else
+                {
+                    (next, isLastPass) = (leaderless, true);
+                }
+
                 continue;
             }
 
@@ -92,7 +110,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             }
         }
 
-        throw refusal ?? Combine(failures);
+        throw refusal ?? CallFailedException.Combine(failures);
 
         async Task<T> SendAsync(Endpoint endpoint)
         {
@@ -168,12 +186,6 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         endpoint.FailedAt = Stopwatch.GetTimestamp();
         if (_preferred == endpoint) _preferred = null;
     }
-
-    private static CallFailedException Combine(List<CallFailedException> failures) =>
-        new(CallFailure.NoQuorum, string.Join("; ", failures.Select(e => $"{e.Address}: {e.Message}")))
-        {
-            IsTlsError = failures.Exists(e => e.IsTlsError) && failures.TrueForAll(e => e.Failure == CallFailure.NotSent),
-        };
 
     private static bool CanTryAnother(CallFailure failure, bool isWrite) => failure switch
     {

@@ -46,7 +46,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         var result = await CliAsync(silent.Address, [.. command.Split(' '), "--timeout", "1s"]);
 
         result.ExitCode.ShouldBe(3);
-        result.Errors.ShouldStartWith($"aq: no quorum: {silent.Address}: no ");
+        result.Errors.ShouldStartWith($"aq: cannot connect: {silent.Address}: no ");
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         ]);
 
         result.ExitCode.ShouldBe(3, result.ToString());
-        result.Errors.ShouldStartWith("aq: no quorum: ");
+        result.Errors.ShouldStartWith("aq: cannot connect: ");
         clock.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(10), "--timeout must override the default of 10 s");
     }
 

@@ -23,28 +23,24 @@ public sealed class NoQuorumTests : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
-    public async Task Commands_that_need_a_quorum_exit_with_code_3()
+    public async Task Commands_that_need_a_quorum_or_a_node_exit_with_code_3_and_name_the_cause()
     {
-        (await CliAsync("put", "k", "v")).ShouldBe((3, true));
-        (await CliAsync("get", "k")).ShouldBe((3, true));
-        (await CliAsync("status")).ShouldBe((3, false));
-        (await CliAsync("get", "k", "--serializable")).ShouldBe((0, false));
-        (await CliAsync("members")).ShouldBe((0, false));
-    }
+        (await Task.WhenAll(CliAsync("put k v --timeout 8s"), CliAsync("get k --timeout 8s"))).ShouldAllBe(r => r == "3 no quorum");
+        (await CliAsync("status")).ShouldBe("3");
+        (await CliAsync("get k --serializable")).ShouldBe("0");
+        (await CliAsync("members")).ShouldBe("0");
 
-    [Fact]
-    public async Task Commands_exit_with_code_3_when_no_node_is_running()
-    {
         await Cluster.Nodes[0].KillAsync();
-
-        (await CliAsync("put", "k", "v")).ShouldBe((3, true));
-        (await CliAsync("members")).ShouldBe((3, true));
-        (await CliAsync("status")).ShouldBe((3, false));
+        (await CliAsync("put k v --timeout 500ms")).ShouldBe("3 cannot connect");
+        (await CliAsync("members --timeout 500ms")).ShouldBe("3 cannot connect");
+        (await CliAsync("status")).ShouldBe("3");
     }
 
-    private async Task<(int ExitCode, bool SaysNoQuorum)> CliAsync(params IEnumerable<string> arguments)
+    private async Task<string> CliAsync(string command)
     {
-        var result = await CliProcess.RunAsync([.. arguments, "--endpoints", Cluster.Endpoints, "--timeout", "20s"]);
-        return (result.ExitCode, result.Errors.StartsWith("aq: no quorum: ", StringComparison.Ordinal));
+        var result = await CliProcess.RunAsync([.. command.Split(' '), "--endpoints", Cluster.Endpoints]);
+        return result.Errors.Split(": ") is ["aq", "no quorum" or "cannot connect", ..] parts
+            ? $"{result.ExitCode} {parts[1]}"
+            : $"{result.ExitCode}";
     }
 }

@@ -23,7 +23,7 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     public async Task Joining_through_an_unreachable_endpoint_fails()
     {
         var newcomer = Cluster.CreateNewcomer();
-        await AssertJoinFailsAsync(newcomer, newcomer.ClientAddress, 3, $"n2 cannot join: no quorum: {newcomer.ClientAddress}");
+        await AssertJoinFailsAsync(newcomer, newcomer.ClientAddress, 3, $"n2 cannot join: cannot connect: {newcomer.ClientAddress}");
     }
 
     [Fact]
@@ -75,9 +75,6 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     public async Task A_founder_cannot_join_another_cluster()
     {
         await Founder.KillAsync();
-        var selfJoin = await CliProcess.RunAsync("run", "-c", Founder.ConfigFile, "--join", Founder.ClientAddress);
-        selfJoin.ExitCode.ShouldBe(3, "the only running node has stopped");
-
         await using var other = new RealCluster(1);
         await other.StartAsync();
         var refused = await CliProcess.RunAsync("run", "-c", Founder.ConfigFile, "--join", other.Nodes[0].ClientAddress);

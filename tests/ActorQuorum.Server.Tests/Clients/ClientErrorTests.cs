@@ -1,5 +1,7 @@
 using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
 using ActorQuorum.Server.Tests.Auth;
+using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
@@ -36,13 +38,15 @@ public sealed class ClientErrorTests
         await using var rig = await ServerRig.OpenAsync();
         await using var proxy = new HangingServer(rig.Server.Address);
         rig.Node.BlocksLinearizableQueries = true;
-        using var client = Connect(proxy.Address, "root");
+        using var endpoint = new Endpoint(proxy.Address, Login.Parse($"root:{TestUsers.Root.Password}"));
 
-        var put = client.Store.PutAsync("a", "1");
+        var put = endpoint.CallAsync(
+            static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Put"), null, options, ByteString.Empty),
+            Eventually.Deadline);
         await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the login has arrived");
         await proxy.StopAsync();
 
-        (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.NoLeader);
+        (await Should.ThrowAsync<CallFailedException>(() => put.InTime())).Failure.ShouldBe(CallFailure.NotSent);
     }
 
     [Fact]

@@ -135,9 +135,11 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     public async Task An_unreachable_cluster_and_invalid_endpoints_are_errors()
     {
         foreach (var server in _servers) await server.DisposeAsync();
-        var error = await Should.ThrowAsync<QuorumException>(() => Store.PutAsync("a", "1").InTime());
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [_servers[0].Address], RequestTimeout = TimeSpan.FromMilliseconds(500) });
+        var error = await Should.ThrowAsync<QuorumException>(() => client.Store.PutAsync("a", "1").InTime());
         error.Error.ShouldBe(QuorumError.NoLeader);
-        error.Message.ShouldStartWith("no quorum: 127.0.0.1:");
+        error.Message.ShouldStartWith("cannot connect: 127.0.0.1:");
         Should.Throw<ArgumentException>(() => new QuorumClient("127.0.0.1"))
             .Message.ShouldStartWith("'127.0.0.1' is not an endpoint: use host:port");
         Should.Throw<ArgumentException>(() => new QuorumClient());

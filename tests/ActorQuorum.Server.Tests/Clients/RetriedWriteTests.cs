@@ -62,7 +62,6 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     [Theory]
     [InlineData(QuorumError.NoSpace)]
     [InlineData(QuorumError.Overloaded)]
-    [InlineData(QuorumError.NoLeader)]
     public async Task An_error_that_means_no_effect_is_not_reported_after_a_lost_answer(QuorumError error)
     {
         _lossy.Errors.Enqueue(QuorumError.OutcomeUnknown);
@@ -71,6 +70,15 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
 
         _lossy.Errors.Enqueue(error);
         (await GetErrorAsync(_client.Store.PutAsync("a", "2"))).Error.ShouldBe(error);
+    }
+
+    [Fact]
+    public async Task A_write_is_repeated_while_there_is_no_leader()
+    {
+        foreach (var error in (QuorumError[])[QuorumError.NoLeader, QuorumError.NoLeader, QuorumError.OutcomeUnknown, QuorumError.NoLeader])
+            _lossy.Errors.Enqueue(error);
+
+        (await _client.Store.PutAsync("a", "1").InTime(), _lossy.Errors.Count).ShouldBe((2, 0));
     }
 
     [Fact]

@@ -42,7 +42,7 @@ internal static class SnapshotCommand
             if (File.Exists(path)) throw new CommandFailedException(ExitCode.Usage, $"{path} already exists. Choose a new file.");
             try
             {
-                var summary = await SnapshotDownload.SaveAsync(etcd.Endpoints, path, stop);
+                var summary = await SnapshotDownload.SaveAsync(etcd.Endpoints, path, client.Timeout(parsed), stop);
                 summary.Print(client.Format(parsed), path);
                 return ExitCode.Ok;
             }

@@ -49,7 +49,10 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 
     /// <summary>Creates a client whose total timeout overrides <c>--timeout</c>.</summary>
     public EtcdClient Connect(ParseResult parsed, TimeSpan timeout) =>
-        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _endpoints.LoadTls(parsed));
+        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _endpoints.LoadTls(parsed))
+        {
+            WaitsForListener = parsed.GetValue(_timeout) is not null,
+        };
 
     public string[] Endpoints(ParseResult parsed) => _endpoints.GetEndpoints(parsed);
 

@@ -1,0 +1,36 @@
+using System.Diagnostics;
+
+namespace ActorQuorum.Client.Calls;
+
+/// <summary>Decides whether a request that no endpoint has accepted is offered to all of them again, and when.</summary>
+/// <param name="startedAt">When the first round began, as a timestamp of <see cref="Stopwatch"/>.</param>
+/// <param name="timeout">The total timeout of all rounds.</param>
+internal sealed class RetryRounds(long startedAt, TimeSpan timeout)
+{
+    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(25);
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The least time that a round gets.</summary>
+    private static readonly TimeSpan s_minRound = TimeSpan.FromMilliseconds(200);
+
+    private TimeSpan _pause = s_firstPause;
+    private TimeSpan _roundStart;
+    private CallFailedException? _previous;
+
+    /// <summary>Waits for the next round. Returns false if another round cannot succeed, or if there is no time for it.</summary>
+    public async Task<bool> WaitAsync(CallFailedException failure, CancellationToken cancellationToken)
+    {
+        // A node that stops during the handshake looks like a mismatch of TLS settings, but only once.
+        if (!failure.IsTemporary || (failure.IsTlsError && _previous is { IsTlsError: true })) return false;
+
+        // A round that the deadline cuts short would hide the cause, and could leave the outcome of a write unknown. The first round is
+        // no measure for failed connections, because it includes the start of the client.
+        var elapsed = Stopwatch.GetElapsedTime(startedAt);
+        var expected = _previous is null && failure.IsUnreachable ? TimeSpan.Zero : 1.25 * (elapsed - _roundStart);
+        if (elapsed + _pause + expected + s_minRound > timeout) return false;
+        await Task.Delay(_pause, cancellationToken).ConfigureAwait(false);
+        _roundStart = Stopwatch.GetElapsedTime(startedAt);
+        (_previous, _pause) = (failure, TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, s_maxPause.Ticks)));
+        return _roundStart + (s_minRound / 2) <= timeout;
+    }
+}
