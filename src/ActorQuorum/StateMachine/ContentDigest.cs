@@ -60,12 +60,14 @@ internal static class ContentDigest
     /// <summary>
     /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
     /// </summary>
-    public static uint Compute(KeyIndexRoot index, long revision, long compacted)
+    /// <remarks><paramref name="onHashed"/> gets the size of each key and version, and can block to slow the work down.</remarks>
+    public static uint Compute(KeyIndexRoot index, long revision, long compacted, Action<long>? onHashed = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         foreach (var slot in index.All())
         {
-            Add(hash, slot, compacted, revision);
+            Add(hash, slot, compacted, revision, onHashed: onHashed);
+            onHashed?.Invoke(MinBytes + slot.Key.Length);
         }
 
         return BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
@@ -73,7 +75,9 @@ internal static class ContentDigest
 
     /// <summary>Hashes a key and its readable versions up to a revision. Returns the approximate number of bytes hashed.</summary>
     /// <remarks>With <paramref name="usesChecksums"/>, it hashes the checksum of each value, and so does not read the disk.</remarks>
-    public static long Add(IncrementalHash hash, IndexSlot slot, long compacted, long revision = long.MaxValue, bool usesChecksums = false)
+    public static long Add(
+        IncrementalHash hash, IndexSlot slot, long compacted, long revision = long.MaxValue, bool usesChecksums = false,
+        Action<long>? onHashed = null)
     {
         var bytes = (long)MinBytes;
         var newest = slot.Newest;
@@ -99,6 +103,7 @@ internal static class ContentDigest
             if (usesChecksums) Add(hash, version.Crc);
             else hash.AppendData(version.Read(keeps: false).Span);
             bytes += MinBytes + (usesChecksums && version.Reference is not null ? 0 : version.ValueLength);
+            onHashed?.Invoke(MinBytes + version.ValueLength);
             if (version.ModRevision <= compacted)
             {
                 break;
