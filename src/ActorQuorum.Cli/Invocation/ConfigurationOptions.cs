@@ -42,6 +42,14 @@ internal sealed class ConfigurationOptions
 
     public string? GetName(ParseResult parsed) => parsed.GetValue(_name);
 
+    /// <summary>Returns these options for a command to print, followed by more settings. Passwords are hidden.</summary>
+    public IEnumerable<string> Repeat(ParseResult parsed, IEnumerable<string> settings) =>
+    [
+        .. (parsed.GetValue(_files) ?? []).SelectMany(file => (string[])["-c", file]),
+        .. GetName(parsed) is { } name ? ["-n", name] : (string[])[],
+        .. (parsed.GetValue(_settings) ?? []).Select(HidePassword).Concat(settings).SelectMany(setting => (string[])["--set", setting]),
+    ];
+
     /// <summary>Whether any source exists.</summary>
     public bool HasSource(ParseResult parsed) => IsGiven(parsed) || GetSources(parsed).Layers.Any(layer => layer.Count > 0);
 
@@ -65,6 +73,9 @@ internal sealed class ConfigurationOptions
             ExitCode.Usage,
             $"there is no configuration: pass --config FILE, or set variables such as {EnvironmentSettings.Prefix}NODE__NAME, "
             + "with two underscores between the parts.");
+
+    private static string HidePassword(string word) =>
+        word.Split('=')[0] is var key && key.Contains("password", StringComparison.OrdinalIgnoreCase) ? $"{key}=PASSWORD" : word;
 
     private static Setting ToSetting(string word)
     {

@@ -30,5 +30,8 @@ internal static class ThisProgram
         return folders.Contains(Path.GetDirectoryName(Executable)) ? [Path.GetFileNameWithoutExtension(Executable)] : [Executable];
     }
 
-    private static string Quote(string word) => word.Contains(' ', StringComparison.Ordinal) ? $"\"{word}\"" : word;
+    private static string Quote(string word) =>
+        !OperatingSystem.IsWindows() && word.AsSpan().ContainsAny("$`\"\\!") ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
+        : word.AsSpan().ContainsAny(" '&;|<>()*?[]{}#") ? $"\"{word}\""
+        : word;
 }

@@ -18,7 +18,11 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
     /// <exception cref="InvalidOperationException">
     /// The members belong to a different cluster, the node has not been added yet, or it was added with a different peer address.
     /// </exception>
-    public static ClusterJoin Find(NodeOptions options, ulong clusterId, IReadOnlyList<MemberInfo> members)
+    public static ClusterJoin Find(NodeOptions options, ulong clusterId, IReadOnlyList<MemberInfo> members) =>
+        Find(options, clusterId, members, "");
+
+    /// <summary>An error's advice ends with <paramref name="commandOptions"/>, so that the command reaches the same cluster.</summary>
+    internal static ClusterJoin Find(NodeOptions options, ulong clusterId, IReadOnlyList<MemberInfo> members, string commandOptions)
     {
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(members);
@@ -35,12 +39,12 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
             ?? members.FirstOrDefault(member => member.Name.Length == 0 && HostAndPort.Matches(self.PeerAddress, member.PeerAddress))
             ?? throw new InvalidOperationException(
                 $"{self.Name} ({self.PeerAddress}) is not a member of this cluster yet (members {FormatNames(members)}). "
-                + $"Add it first: aq member add {self.Name}={self.PeerAddress},{self.ClientAddress}");
+                + $"Add it first: aq member add {self.Name}={self.PeerAddress},{self.ClientAddress}{commandOptions}");
         if (!HostAndPort.Matches(self.PeerAddress, found.PeerAddress))
         {
             throw new InvalidOperationException(
                 $"{self.Name} was added with the peer address {found.PeerAddress}, but its configuration has {self.PeerAddress}. "
-                + $"Correct the configuration, or run: aq member update {self.Name} --peer {self.PeerAddress}");
+                + $"Correct the configuration, or run: aq member update {self.Name} --peer {self.PeerAddress}{commandOptions}");
         }
 
         var updated = found with { Name = self.Name, ClientAddress = self.ClientAddress };

@@ -21,13 +21,13 @@ internal static class NodeIdentity
         {
             var hasIdentity = HasIdentityFile(files, directory);
             if (!hasIdentity) EraDirectories.ThrowIfDataExists(files, directory);
-            var isFree = !hasIdentity || ResetDirectory.IsResetAndEmpty(files, options);
+            var isFree = !hasIdentity || UnusedDirectory.IsUnused(files, options);
             if (!isFree && !IsSame(storedJoin, join)) throw WrongClusterError(directory, storedJoin, join);
             if (isFree) JoinFile.Write(files, directory, join);
             storedJoin = isFree ? join : storedJoin;
         }
 
-        if (storedJoin is not null) ResetDirectory.AssignToCluster(files, options, storedJoin);
+        if (storedJoin is not null) UnusedDirectory.AssignToCluster(files, options, storedJoin);
         return ClusterIdentity.Create(options with { Join = storedJoin });
     }
 
@@ -52,7 +52,7 @@ internal static class NodeIdentity
 
     public static ClusterJoin? FindPreviousJoin(IFileSystem files, NodeOptions options) =>
         options.Storage == StorageKind.Disk && HasIdentityFile(files, options.DataDirectory)
-        && !ResetDirectory.IsResetAndEmpty(files, options)
+        && !UnusedDirectory.IsResetAndEmpty(files, options)
             ? JoinFile.Read(files, options.DataDirectory)
             : null;
 

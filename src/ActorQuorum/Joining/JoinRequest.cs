@@ -42,6 +42,12 @@ internal static class JoinRequest
             previousJoin = NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options);
             stored = refusesFounder && previousJoin is null ? null : StoredIdentity.Find(options);
             answer = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
+            if (stored is not null && answer.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
+            {
+                // Only a quorum's answer shows that the other cluster exists, and is not waiting for its first start too.
+                answer = await ListMembersAsync(options, tls, isFirst: true, cancellationToken).ConfigureAwait(false);
+                stored = null;
+            }
         }
         catch (CallFailedException) when (stored is not null)
         {
@@ -71,7 +77,8 @@ internal static class JoinRequest
 
         try
         {
-            return prepared with { Join = ClusterJoin.Find(options, answer.Header.ClusterId, [.. answer.Members.Select(ToMemberInfo)]) };
+            MemberInfo[] members = [.. answer.Members.Select(ToMemberInfo)];
+            return prepared with { Join = ClusterJoin.Find(options, answer.Header.ClusterId, members, $" --endpoints {endpoints}") };
         }
         catch (InvalidOperationException e)
         {
@@ -92,7 +99,10 @@ internal static class JoinRequest
         foreach (var client in clients)
         {
             using var group = new EndpointGroup(
-                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, OwnCertificates.Names))], hasLogin: false);
+                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, OwnCertificates.Names))], hasLogin: false)
+            {
+                TriesOnce = !isFirst,
+            };
             try
             {
                 var answer = await group.CallAsync(

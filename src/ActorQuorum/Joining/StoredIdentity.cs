@@ -13,10 +13,13 @@ internal static class StoredIdentity
     {
         var files = new LocalFileSystem();
         return options.Storage == StorageKind.Memory || !File.Exists(Path.Combine(options.DataDirectory, IdentityFile.Name))
-            || ResetDirectory.IsResetAndEmpty(files, options)
+            || UnusedDirectory.IsResetAndEmpty(files, options)
                 ? null
                 : IdentityFile.Read(files, options.DataDirectory);
     }
+
+    /// <inheritdoc cref="UnusedDirectory.IsUnused"/>
+    public static bool IsUnused(NodeOptions options) => UnusedDirectory.IsUnused(new LocalFileSystem(), options);
 
     /// <summary>Returns a single member's settings under other names, or null if the directory was not made with those names.</summary>
     public static NodeOptions? Rename(NodeOptions options, IdentityFile stored, string name, string clusterName)

@@ -2,12 +2,14 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Joining;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Requests;
 using ActorQuorum.Roles;
 using ActorQuorum.StateMachine.Processors;
@@ -61,6 +63,8 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
         ThrowIfConstantElection(options);
         if (options.JoinAddresses.Count > 0)
             options = await JoinRequest.PrepareAsync(options, tls: null, refusesFounder: false, cancellationToken).ConfigureAwait(false);
+        if (NearbyDirectories.Check(new LocalFileSystem(), options) is { } nearby)
+            options = options with { Warnings = [.. options.Warnings, nearby] };
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeServices(options, loggers, builder, roles);

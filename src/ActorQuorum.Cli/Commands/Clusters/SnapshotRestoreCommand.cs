@@ -87,7 +87,7 @@ internal sealed class SnapshotRestoreCommand
         var (flag, sources) = (_etcd.FindGiven(parsed), _configuration.GetSources(parsed));
         if (flag is not null && sources.Files.Count > 0)
             throw new CommandFailedException(ExitCode.Usage, $"{flag} and --config both describe the cluster. Use only one of them.");
-        var isConfigured = flag is null && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
+        var isConfigured = IsConfigured(parsed);
         var options = isConfigured ? _configuration.Load(parsed) : _etcd.ToOptions(parsed, sources);
         foreach (var warning in options.Warnings) ErrorLine.Write(warning);
         foreach (var ignored in _etcd.FindIgnored(parsed)) Warn($"{ignored} is ignored, because a node has no such setting.");
@@ -126,9 +126,22 @@ internal sealed class SnapshotRestoreCommand
         }
 
         if (restore.FindSpaceWarning() is { } warning) Warn(warning);
-        if (_configuration.HasSource(parsed) && Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory))
-            Console.WriteLine($"The configuration has another directory. Start the node with --set node.data-dir={options.DataDirectory}.");
+        if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStart(parsed, options);
         return ExitCode.Ok;
+    }
+
+    private bool IsConfigured(ParseResult parsed) => _etcd.FindGiven(parsed) is null
+        && _configuration.GetSources(parsed) is var sources && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
+
+    private void PrintStart(ParseResult parsed, NodeOptions options)
+    {
+        if (!IsConfigured(parsed)) return;
+
+        // With -n alone, the node could choose a subdirectory with its name.
+        List<string> settings = [$"node.data-dir={options.DataDirectory}"];
+        if (_configuration.GetName(parsed) is not null) settings.Insert(0, $"node.name={options.Name}");
+        Console.WriteLine("The configuration has another directory. Change it, or always start the node with this command:");
+        Console.WriteLine($"  {ThisProgram.FormatCommandLine(["run", .. _configuration.Repeat(parsed, settings)])}");
     }
 
     private static void Import(EtcdSnapshot snapshot, SnapshotRestore restore, NodeOptions options)

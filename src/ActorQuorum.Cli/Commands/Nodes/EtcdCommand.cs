@@ -53,7 +53,7 @@ internal static class EtcdCommand
         var stored = FindIdentity(options);
         if (stored is not null) options = Adopt(options, stored, flags);
         var state = flags["initial-cluster-state"];
-        var joins = state?.Text == "existing" && stored is null;
+        var joins = state?.Text == "existing" && (stored is null || (options.Members.Count > 1 && IsUnused(options)));
         var addresses = options.JoinAddresses.Count > 0 || !joins ? options.JoinAddresses : translation.JoinAddresses;
         if (joins && addresses.Count == 0) throw state!.Error("is existing, but --initial-cluster has no other member to join.");
         return (options with { JoinAddresses = addresses, Warnings = [.. flags.Notices, .. options.Warnings] }, sources);
@@ -76,6 +76,20 @@ internal static class EtcdCommand
         }
 
         return kept;
+    }
+
+    /// <summary>Whether a first start with the state <c>new</c> has left no data.</summary>
+    private static bool IsUnused(NodeOptions options)
+    {
+        try
+        {
+            return StoredIdentity.IsUnused(options);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The start reports the error, and --check also works while the node runs.
+            return false;
+        }
     }
 
     private static IdentityFile? FindIdentity(NodeOptions options)

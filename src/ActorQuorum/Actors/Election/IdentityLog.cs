@@ -43,7 +43,9 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
                 "{Node} has a new data directory, and cannot vote until a majority of the other members has accepted it", self);
         else if (!missingFounders.IsEmpty)
             logger.LogInformation(
-                "{Node} is waiting for {Missing}: the first start needs all members, later starts need a majority",
+                "{Node} is waiting for {Missing}: the first start needs all members, later starts need a majority. "
+                + "If they already run as a cluster without this node, add it with `aq member add`, and restart it with --join HOST:PORT "
+                + "(`aq etcd`: with --initial-cluster-state existing)",
                 self, string.Join(", ", missingFounders.Select(nameOf)));
     }
 }
