@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Remoting.Messages;
@@ -11,6 +12,10 @@ public sealed partial class QuorumNode
     // At least two threads, so that a single long query does not block the others.
     private readonly ExpensiveWork _expensiveQueries = new(Math.Max(2, Environment.ProcessorCount - 1));
 
+    // A hash reads every value. One runs at a time, and leaves the threads above to other reads.
+    private readonly ExpensiveWork _hashes = new(maxThreads: 1);
+    private readonly HashPace _hashPace;
+
     // Commands are applied in log order. Expensive ones therefore wait here, where cheap ones can overtake them.
 #pragma warning disable CA2213 // A SemaphoreSlim needs no disposal unless its wait handle is used.
     private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
@@ -21,6 +26,8 @@ public sealed partial class QuorumNode
     {
         try
         {
+            if (Command.TryDecode(query, out var kind, out _) && kind == CommandKind.HashKV)
+                return await reader.RetryAsync(() => HashAsync(view, query, cancellationToken), cancellationToken).ConfigureAwait(false);
             return await reader.RetryAsync(
                 () => _expensiveQueries.RunAsync(
                     () => view.RefuseIfExcessive(query) ?? view.Query(query), _options.Limits.RequestTimeout, cancellationToken),
@@ -31,6 +38,17 @@ public sealed partial class QuorumNode
             throw TooManyExpensiveRequests();
         }
     }
+
+    private Task<CommandResult> HashAsync(KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        _hashes.RunAsync(
+            () => _hashPace.Run(
+                onHashed => view.Query(query, bytes =>
+                {
+                    if (_ended.Task.IsCompleted) throw Refused(QuorumError.Stopped, "the node has stopped");
+                    onHashed(bytes);
+                }),
+                cancellationToken),
+            _options.Limits.RequestTimeout, cancellationToken);
 
     private async Task<CommandResult> ProposeExpensiveAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {

@@ -38,6 +38,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
         _services = services with { Origin = this };
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
+        _hashPace = new(_options.Snapshot.RateBytes, services.Time);
     }
 
     /// <inheritdoc/>

@@ -41,7 +41,9 @@ internal sealed class KeyValueView(
     /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
     public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
 
-    public CommandResult Query(ReadOnlyMemory<byte> query)
+    /// <param name="query">The encoded query.</param>
+    /// <param name="onHashed">For a hash of the keys: gets the size of each piece, and can block or throw.</param>
+    public CommandResult Query(ReadOnlyMemory<byte> query, Action<long>? onHashed = null)
     {
         if (!Command.TryDecode(query, out var kind, out var request, out var caller))
         {
@@ -66,7 +68,7 @@ internal sealed class KeyValueView(
             CommandKind.Leases => ToResult(LeaseAnswers.EncodeIds(Index.Leases, memory)),
             CommandKind.LeaseAccess => Answer(default),
             CommandKind.Alarm => ListAlarms(request),
-            CommandKind.HashKV => Hash(request),
+            CommandKind.HashKV => Hash(request, onHashed),
             _ => Refusal.UnknownCommand.At(Revision),
         };
     }
@@ -148,7 +150,7 @@ internal sealed class KeyValueView(
             ? Refusal.UnknownCommand.At(Revision)
             : refusal?.At(Revision) ?? Answer(answer);
 
-    private CommandResult Hash(ReadOnlyMemory<byte> request)
+    private CommandResult Hash(ReadOnlyMemory<byte> request, Action<long>? onHashed)
     {
         // HashKVRequest and CompactionRequest both have the revision in field 1, so they can share a parser.
         if (CompactionFields.Read(request, out var fields) is { } refusal)
@@ -164,7 +166,7 @@ internal sealed class KeyValueView(
 
         while (compacted.Value is var oldest && readRevision >= oldest && !Gaps.Contains(readRevision))
         {
-            var hash = ContentDigest.Compute(Index, readRevision, oldest);
+            var hash = ContentDigest.Compute(Index, readRevision, oldest, onHashed);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
             if (compacted.Value == oldest)

@@ -38,7 +38,7 @@ public sealed class ClientErrorTests
         await using var rig = await ServerRig.OpenAsync();
         await using var proxy = new HangingServer(rig.Server.Address);
         rig.Node.BlocksLinearizableQueries = true;
-        using var endpoint = new Endpoint(proxy.Address, Login.Parse($"root:{TestUsers.Root.Password}"));
+        using var endpoint = new Endpoint(proxy.Address, new Login("root", TestUsers.Root.Password, TimeProvider.System));
 
         var put = endpoint.CallAsync(
             static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Put"), null, options, ByteString.Empty),

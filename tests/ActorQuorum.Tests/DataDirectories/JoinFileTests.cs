@@ -186,16 +186,9 @@ public sealed class JoinFileTests
     }
 
     [Fact]
-    public void A_directory_of_a_founder_or_of_another_cluster_cannot_join()
+    public void A_directory_of_another_cluster_cannot_join()
     {
-        var disk = new SimulatedDisk(1);
         var options = ClusterJoinTests.Options();
-        Start(disk, options);
-        Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(disk, options with { Join = s_join }))
-            .Message.ShouldContain(
-                "The data directory n4 belongs to a founder of a cluster, but the node was asked to join cluster c1 as member");
-        disk.List(Home).ShouldNotContain("joined");
-
         var other = new SimulatedDisk(2);
         Start(other, options with { Join = s_join });
         Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(other, options with { Join = s_join with { ClusterId = 0xC2 } }))

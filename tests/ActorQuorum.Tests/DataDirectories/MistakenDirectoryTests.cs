@@ -75,7 +75,9 @@ public sealed class MistakenDirectoryTests : IDisposable
         var founder = NodeOptions.Local(InRoot("founded"));
         await using (var node = await QuorumNode.StartAsync(founder, NullLoggerFactory.Instance))
             await node.Store.PutAsync("k", "v").InTime();
-        Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(_files, founder with { Join = join }));
+        Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(_files, founder with { Join = join }))
+            .Message.ShouldContain("belongs to a founder of a cluster, but the node was asked to join cluster 7 as member");
+        _files.List(founder.DataDirectory).ShouldNotContain(JoinFile.Name);
     }
 
     private string InRoot(string path) => Path.GetFullPath(Path.Combine(_root, path));

@@ -37,5 +37,22 @@ public sealed class ExpensiveRequestTests
         (await node.QueryAsync(Encode(s_scans[..20]), Consistency.Linearizable)).Error.ShouldBeNull();
     }
 
+    [Fact]
+    public async Task A_slow_hash_holds_back_other_hashes_but_no_other_read_and_ends_with_its_caller()
+    {
+        await using var cluster = new InMemoryCluster(1);
+        var node = await cluster.StartAsync("n1", change: options => options with { Snapshot = new() { RateBytes = 1 } });
+        await node.Store.PutAsync("k", new string('v', 300 << 10)).InTime();
+        using var callers = new CancellationTokenSource();
+        var hash = Command.Encode(CommandKind.HashKV, new HashKVRequest());
+        List<Task> hashes = [.. Enumerable.Range(0, 100).Select(_ => node.QueryAsync(hash, Consistency.Serializable, callers.Token))];
+
+        (await node.QueryAsync(Encode(s_scans[..20]), Consistency.Linearizable).InTime()).Error.ShouldBeNull();
+
+        hashes.ShouldAllBe(call => !call.IsCompletedSuccessfully);
+        await callers.CancelAsync();
+        await Eventually.ShouldBeAsync(() => hashes.TrueForAll(call => call.IsCanceled), "all hashes have ended");
+    }
+
     private static ReadOnlyMemory<byte> Encode(params RequestOp[] operations) => Command.Encode(CommandKind.Txn, Do(operations));
 }
