@@ -1,6 +1,7 @@
 using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
 using Microsoft.Extensions.Logging;
@@ -11,7 +12,7 @@ namespace ActorQuorum.Server;
 /// <summary>Serves a node to clients on one port: etcd's v3 API over gRPC and JSON, and the health, version and metrics pages.</summary>
 public sealed partial class EtcdServer : IAsyncDisposable
 {
-    // Probes and scrapers need few connections. These come out of the file descriptors that ConnectionLimit reserves.
+    // Probes and scrapers need few connections.
     private const int MaxMonitoringConnections = 64;
 
     private readonly SharedPort _port;
@@ -124,7 +125,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
             server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, cancellationToken);
         var refusalLog = new RefusedConnectionLog(log, time);
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
-        var clients = new PortListener(limits, ConnectionLimit.Find(limits.PendingRequests, log), tls, refusalLog, loggers);
+        var maxConnections = ConnectionLimit.Find(limits.PendingRequests, DescriptorAccount.Process, log);
+        var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers);
         var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers);
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;

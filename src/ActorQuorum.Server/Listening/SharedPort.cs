@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
+using ActorQuorum.Platform.Files;
 using Microsoft.AspNetCore.Connections;
 
 namespace ActorQuorum.Server.Listening;
@@ -33,6 +34,8 @@ internal sealed class SharedPort(
     private readonly List<IConnectionListener> _listeners = [];
     private volatile bool _isDraining;
     private int _connections;
+
+    public DescriptorAccount Descriptors { get; init; } = DescriptorAccount.Process;
 
     public int Connections => Volatile.Read(ref _connections);
 
@@ -81,7 +84,18 @@ internal sealed class SharedPort(
         {
             while (await AcceptAsync(listener) is { } connection)
             {
-                _ = DispatchAsync(connection);
+                Descriptors.AddConnection();
+                Descriptors.Count();
+                var isAffordable = Descriptors.RoomForClients >= 0 || Connections < ConnectionLimit.MinConnections;
+                if (isAffordable || Connections >= maxConnections || _silent.TryCloseOldest())
+                {
+                    _ = DispatchAsync(connection);
+                    continue;
+                }
+
+                // The socket is closed before the next one is accepted.
+                refusalLog.Add(connection, "descriptors", "the process has too few file descriptors left: raise the limit (ulimit -n)");
+                await RefuseAsync(connection);
             }
         }
         catch (OperationCanceledException)
@@ -165,6 +179,7 @@ internal sealed class SharedPort(
 
     private void ReleaseSlot()
     {
+        Descriptors.RemoveConnection();
         try
         {
             _slots.Release();

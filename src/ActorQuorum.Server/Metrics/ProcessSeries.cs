@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Globalization;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Server.Metrics;
@@ -17,14 +17,9 @@ internal static class ProcessSeries
             [MetricSeriesSnapshot.Of(Environment.CpuUsage.TotalTime.TotalSeconds)]);
         yield return Gauge("process_resident_memory_bytes", "Physical memory in use.", Environment.WorkingSet);
         yield return Gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", s_startSeconds.Value);
-        if (!OperatingSystem.IsLinux() || !Directory.Exists("/proc/self/fd")) yield break;
-        yield return Gauge("process_open_fds", "Open file descriptors.", Directory.EnumerateFileSystemEntries("/proc/self/fd").Count());
-        foreach (var line in File.ReadLines("/proc/self/limits"))
-        {
-            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["Max", "open", "files", var soft, ..]
-                && long.TryParse(soft, CultureInfo.InvariantCulture, out var limit))
-                yield return Gauge("process_max_fds", "The limit for open file descriptors.", limit);
-        }
+        if (DescriptorAccount.Process is not { IsLimited: true } descriptors) yield break;
+        yield return Gauge("process_open_fds", "Open file descriptors.", descriptors.Count());
+        yield return Gauge("process_max_fds", "The limit for open file descriptors.", descriptors.Limit);
     }
 
     private static MetricFamilySnapshot Gauge(string name, string description, double value) =>

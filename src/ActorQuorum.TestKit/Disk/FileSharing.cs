@@ -8,8 +8,14 @@ internal sealed class FileSharing
 {
     private readonly List<Handle> _handles = [];
 
+    /// <summary>The limit for file descriptors. A node must stay below it by itself.</summary>
+    public int MaxHandles { get; set; } = int.MaxValue;
+
+    public int HandleCount => _handles.Count;
+
     public Handle Open(string path, bool canWrite)
     {
+        if (_handles.Count >= MaxHandles) throw new OutOfDescriptorsException($"{path} cannot be opened: {MaxHandles} files are open.");
         if (canWrite && _handles.Exists(handle => handle.CanWrite && handle.Path == path))
             throw new SharingViolationException($"{path} is already open for writing.");
         _handles.Add(new(path, canWrite));
@@ -42,3 +48,6 @@ internal sealed class FileSharing
 
 /// <summary>The product broke a rule of <see cref="FileSharing"/>. Unlike other disk errors, this is always a bug.</summary>
 internal sealed class SharingViolationException(string message) : IOException(message);
+
+/// <summary>The product opened too many files. This is no <see cref="IOException"/>, because the node would take that for damage.</summary>
+internal sealed class OutOfDescriptorsException(string message) : InvalidOperationException(message);

@@ -18,6 +18,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private readonly FileSharing _sharing = new();
     private SortedDictionary<string, DiskContent> _names = new(StringComparer.Ordinal);
     private SortedDictionary<string, DiskContent> _durableNames = new(StringComparer.Ordinal);
+    private DescriptorAccount _descriptors = DescriptorAccount.Unlimited;
+    private bool _hasLinks;
     private int _boots;
     private string? _failingSuffix;
     private long _writableBytes = long.MaxValue;
@@ -26,7 +28,16 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     /// <summary>The number of calls that change the disk, as counted by <see cref="LosePowerAfter"/>.</summary>
     public int Steps { get; private set; }
 
-    public long UsedBytes => _names.Values.Sum(content => (long)content.Length);
+    public long UsedBytes => (_hasLinks ? _names.Values.Distinct() : _names.Values).Sum(content => (long)content.Length);
+
+    public DescriptorAccount Descriptors => _descriptors;
+
+    /// <summary>How many files can be open at once. Set it before a node starts.</summary>
+    public int MaxOpenFiles
+    {
+        get => _sharing.MaxHandles;
+        set => (_sharing.MaxHandles, _descriptors) = (value, new(value, () => _sharing.HandleCount));
+    }
 
     /// <summary>Makes the next file flush fail. The unflushed data stays readable, but never becomes durable.</summary>
     /// <param name="suffix">Only a file whose name ends like this fails.</param>
@@ -143,6 +154,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             throw new FileNotFoundException($"There is no file {from}.", from);
         _sharing.Rename(from, to);
         Change(new NameChange(from, to, content));
+    }
+
+    public bool TryLink(string existing, string added)
+    {
+        Step($"link {existing} to {added}");
+        Change(new NameChange(null, added, _names[existing]));
+        return _hasLinks = true;
     }
 
     public void Delete(string path)

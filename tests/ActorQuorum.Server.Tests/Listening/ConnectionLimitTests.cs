@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
@@ -53,19 +54,19 @@ public sealed class ConnectionLimitTests
 
     [Theory]
     [InlineData(8192, 1_048_576, 8192)]
-    [InlineData(8192, 4096, 3072)]
-    [InlineData(8192, 1024, 768)]
-    [InlineData(8192, 300, 75)]
+    [InlineData(8192, 4096, 3768)]
+    [InlineData(8192, 1024, 728)]
+    [InlineData(8192, 256, 8)]
     [InlineData(100, 1024, 100)]
-    public void The_connection_limit_leaves_file_descriptors_for_the_log(int configured, int files, int connections) =>
-        ConnectionLimit.Calculate(configured, files).ShouldBe(connections);
+    public void The_connection_limit_leaves_file_descriptors_for_the_node(int configured, int files, int connections) =>
+        ConnectionLimit.Find(configured, new(files, () => 200), NullLogger.Instance).ShouldBe(connections);
 
     [Theory]
     [InlineData("Max open files            1024                 524288               files     ", 1024)]
     [InlineData("Max open files            unlimited            unlimited            files     ", null)]
     [InlineData("Max file locks            unlimited            unlimited            locks     ", null)]
     public void The_limit_of_open_files_is_read_from_the_system(string line, int? files) =>
-        ConnectionLimit.ReadOpenFiles(["Limit  Soft Limit  Hard Limit  Units", line]).ShouldBe(files);
+        DescriptorAccount.ReadLimit(["Limit  Soft Limit  Hard Limit  Units", line]).ShouldBe(files);
 
     [Fact]
     public async Task At_the_limit_a_connection_is_accepted_only_after_another_closes()

@@ -15,27 +15,64 @@ internal enum ValueFileState
     Retired,
 }
 
-/// <param name="Number">The number in the file's name. It is never used twice while a snapshot refers to it.</param>
-/// <param name="Handle">Null if the file is missing.</param>
-internal sealed record ValueFile(int Number, IFile? Handle)
+internal sealed class ValueFile(int number)
 {
+    private long _sizeBytes;
+
+    /// <summary>The number in the file's name. It is never used twice while a snapshot refers to it.</summary>
+    public int Number => number;
+
     public ValueFileState State { get; set; }
 
-    public long SizeBytes => Handle?.Length ?? 0;
+    /// <summary>The handle for appending, until the file is complete. Only the writing thread uses it.</summary>
+    public IFile? Writing { get; set; }
+
+    /// <summary>Whether the file did not exist at the start, or was discarded. Its values count as damaged.</summary>
+    public bool IsMissing { get; set; }
+
+    /// <summary>Whether the file was deleted, or its node has stopped.</summary>
+    public bool IsClosed { get; set; }
+
+    public long SizeBytes
+    {
+        get => Volatile.Read(ref _sizeBytes);
+        set => Volatile.Write(ref _sizeBytes, value);
+    }
+
+    public void EndWriting()
+    {
+        Writing?.Dispose();
+        Writing = null;
+    }
 }
 
 /// <summary>
 /// The files that hold values (docs/storage.md, "Values"). A file is a sequence of values and nothing else, and is only appended to.
-/// One thread creates and deletes files, and any thread can read them.
+/// One thread creates and deletes files, and any thread can read them. Only a bounded number of them is open.
 /// </summary>
-internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposable
+internal sealed class ValueFiles : IDisposable
 {
     public const string Suffix = ".val";
 
     private const int Digits = 10;
 
+    private readonly IFileSystem _fileSystem;
+    private readonly string _directory;
     private readonly ConcurrentDictionary<int, ValueFile> _files = new();
-    private int _lastNumber = files.ListIfExists(directory).Max(ParseNumber) ?? 0;
+    private readonly OpenValueFiles _open;
+    private int _reservedDescriptors;
+    private int _lastNumber;
+
+    public ValueFiles(IFileSystem files, string directory)
+    {
+        (_fileSystem, _directory) = (files, directory);
+        _lastNumber = files.ListIfExists(directory).Max(ParseNumber) ?? 0;
+        _open = new(number => files.OpenRead(GetPath(number)), files.Descriptors.MaxValueFiles);
+        files.Descriptors.Reserve(_reservedDescriptors = files.Descriptors.MaxValueFiles + DescriptorAccount.StorageFiles);
+    }
+
+    /// <summary>Raised with the number of a file that is about to be discarded.</summary>
+    public event Action<int>? Discarding;
 
     public bool IsEmpty => _files.IsEmpty;
 
@@ -53,20 +90,24 @@ internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposa
             ? number
             : null;
 
-    public string GetPath(int number) => Path.Combine(directory, number.ToString("D10", CultureInfo.InvariantCulture) + Suffix);
+    public string GetPath(int number) => Path.Combine(_directory, number.ToString("D10", CultureInfo.InvariantCulture) + Suffix);
 
     public string Describe(long location) => $"{GetPath(GetNumber(location))} at offset {(uint)location}";
 
     /// <summary>The directory is created with its first file, so this asks for the space of the data directory.</summary>
-    public long GetFreeBytes() => files.GetFreeBytes(Path.GetDirectoryName(directory)!);
+    public long GetFreeBytes() => _fileSystem.GetFreeBytes(Path.GetDirectoryName(_directory)!);
 
-    /// <summary>Opens a file that a snapshot refers to. Returns false if it is missing, or ends before the value does.</summary>
+    /// <summary>Adds a file that a snapshot refers to. Returns false if it is missing, or ends before the value does.</summary>
     public bool Open(long location, int length)
     {
         var number = GetNumber(location);
         if (!_files.TryGetValue(number, out var file))
         {
-            _files[number] = file = new(number, TryOpen(number)) { State = ValueFileState.Sealed };
+            using var handle = TryOpen(number);
+            _files[number] = file = new(number)
+            {
+                IsMissing = handle is null, SizeBytes = handle?.Length ?? 0, State = ValueFileState.Sealed,
+            };
             _lastNumber = Math.Max(_lastNumber, number);
         }
 
@@ -76,10 +117,10 @@ internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposa
     /// <summary>Creates a file durably. An existing file is never appended to, because a crash may have torn its end.</summary>
     public ValueFile Create()
     {
-        files.CreateDirectory(directory);
+        _fileSystem.CreateDirectory(_directory);
         var number = checked(++_lastNumber);
-        var file = _files[number] = new(number, files.Open(GetPath(number), create: true));
-        files.FlushDirectory(directory);
+        var file = _files[number] = new(number) { Writing = _fileSystem.Open(GetPath(number), create: true) };
+        _fileSystem.FlushDirectory(_directory);
         return file;
     }
 
@@ -87,46 +128,60 @@ internal sealed class ValueFiles(IFileSystem files, string directory) : IDisposa
     public ValueProblem? Read(long location, uint crc, Span<byte> into)
     {
         if (!_files.TryGetValue(GetNumber(location), out var file)) return ValueProblem.Gone;
+        if (file.IsMissing) return ValueProblem.Damaged;
         try
         {
-            return file.Handle?.Read((uint)location, into) == into.Length && Crc32C.Append(0, into) == crc ? null : ValueProblem.Damaged;
+            var count = _open.Read(file, (uint)location, into);
+            return count == into.Length && Crc32C.Append(0, into) == crc ? null : ValueProblem.Damaged;
         }
-        catch (ObjectDisposedException)
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
-            return ValueProblem.Gone;
-        }
-        catch (IOException)
-        {
-            return ValueProblem.Damaged;
+            return file is { IsClosed: true, IsMissing: false } ? ValueProblem.Gone : ValueProblem.Damaged;
         }
     }
 
     public void Delete(ValueFile file)
     {
         _files.TryRemove(file.Number, out _);
-        file.Handle?.Dispose();
-        if (file.Handle is not null) files.Delete(GetPath(file.Number));
+        Close(file);
+        if (!file.IsMissing) _fileSystem.Delete(GetPath(file.Number));
+    }
+
+    /// <summary>Deletes a file whose values are still in use, to make room for a snapshot that replaces them.</summary>
+    public void Discard(ValueFile file)
+    {
+        Discarding?.Invoke(file.Number);
+        (file.IsMissing, file.SizeBytes) = (true, 0);
+        Close(file);
+        _fileSystem.Delete(GetPath(file.Number));
     }
 
     /// <summary>Deletes the files that the snapshot does not refer to. Replaying the log writes their values again.</summary>
     public void DeleteUnopened()
     {
-        foreach (var name in files.ListIfExists(directory))
+        foreach (var name in _fileSystem.ListIfExists(_directory))
             if (ParseNumber(name) is { } number && !_files.ContainsKey(number))
-                files.Delete(GetPath(number));
+                _fileSystem.Delete(GetPath(number));
     }
 
     public void Dispose()
     {
-        foreach (var file in All) file.Handle?.Dispose();
+        foreach (var file in All) Close(file);
         _files.Clear();
+        _fileSystem.Descriptors.Reserve(-Interlocked.Exchange(ref _reservedDescriptors, 0));
+    }
+
+    private void Close(ValueFile file)
+    {
+        _open.Close(file);
+        file.Writing?.Dispose();
     }
 
     private IFile? TryOpen(int number)
     {
         try
         {
-            return files.OpenRead(GetPath(number));
+            return _fileSystem.OpenRead(GetPath(number));
         }
         catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

@@ -11,7 +11,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     /// <summary>A flush after this many bytes is short, so the log's flush does not wait long behind it.</summary>
     private const int FlushBytes = 4 << 20;
 
-    /// <summary>Files grow with the store, to a 256th of its size, because each of them stays open.</summary>
+    /// <summary>Files grow with the store, to a 256th of its size, so that a large store has few of them.</summary>
     private const int FilesPerStore = 256;
     private const long MaxFileBytes = 1L << 30;
 
@@ -44,7 +44,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     {
         try
         {
-            if (_unflushedBytes > 0) _file!.Handle!.Flush();
+            if (_unflushedBytes > 0) _file!.Writing!.Flush();
             _unflushedBytes = 0;
         }
         catch (DiskFullException full)
@@ -57,6 +57,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     public void Seal()
     {
         Flush();
+        _file?.EndWriting();
         _file = null;
         if (!holdsFiles) Release();
     }
@@ -64,6 +65,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     /// <summary>Lets the files be reclaimed. A view must reach all of their values that are still needed.</summary>
     public void Release()
     {
+        _file?.EndWriting();
         foreach (var file in _held) file.State = ValueFileState.Sealed;
         _held.Clear();
     }
@@ -87,7 +89,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
             }
 
             var location = ValueFiles.ToLocation(_file.Number, _file.SizeBytes);
-            _file.Handle!.Append(buffer.AsSpan(0, size));
+            _file.Writing!.Append(buffer.AsSpan(0, size));
             return location;
         }
         catch (DiskFullException)
@@ -96,6 +98,8 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         }
         finally
         {
+            // An append that failed may have written some of the bytes.
+            _file?.SizeBytes = _file.Writing!.Length;
             ArrayPool<byte>.Shared.Return(buffer);
         }
     }

@@ -3,6 +3,9 @@ namespace ActorQuorum.Platform.Files;
 /// <summary>The file operations that the log and snapshots need. The simulator's implementation injects disk faults.</summary>
 internal interface IFileSystem
 {
+    /// <summary>The account that open files count toward.</summary>
+    DescriptorAccount Descriptors => DescriptorAccount.Unlimited;
+
     /// <summary>Durably creates <paramref name="directory"/> and its missing parents.</summary>
     void CreateDirectory(string directory);
 
@@ -27,6 +30,12 @@ internal interface IFileSystem
     /// Renames a file within its directory, overwriting the target if it exists. Durable only after <see cref="FlushDirectory"/>.
     /// </summary>
     void Rename(string from, string to);
+
+    /// <summary>
+    /// Gives a file a second name, which can be in another directory. Durable only after <see cref="FlushDirectory"/>. Returns false if the
+    /// file system has no hard links.
+    /// </summary>
+    bool TryLink(string existing, string added) => false;
 
     /// <summary>Deletes a file if it exists. Durable only after <see cref="FlushDirectory"/>.</summary>
     void Delete(string path);

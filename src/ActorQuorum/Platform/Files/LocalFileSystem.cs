@@ -4,6 +4,8 @@ internal sealed class LocalFileSystem : IFileSystem
 {
     private const int SharingViolation = unchecked((int)0x80070020);
 
+    public DescriptorAccount Descriptors => DescriptorAccount.Process;
+
     public void CreateDirectory(string directory)
     {
         var missing = new Stack<string>();
@@ -34,6 +36,8 @@ internal sealed class LocalFileSystem : IFileSystem
     public IFile OpenRead(string path) => LocalFile.OpenRead(path);
 
     public void Rename(string from, string to) => File.Move(from, to, overwrite: true);
+
+    public bool TryLink(string existing, string added) => PlatformCalls.TryLink(existing, added);
 
     public void Delete(string path) => File.Delete(path);
 

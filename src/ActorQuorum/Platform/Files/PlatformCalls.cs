@@ -62,6 +62,10 @@ internal static partial class PlatformCalls
             : throw new IOException($"Locking {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
     }
 
+    /// <summary>Creates a hard link. Returns false if that fails for any reason.</summary>
+    public static bool TryLink(string existing, string added) =>
+        OperatingSystem.IsWindows() ? CreateHardLink(added, existing, 0) != 0 : Link(existing, added) == 0;
+
     /// <summary>Flushes data and metadata, and returns the error number or zero.</summary>
     private static int FlushAll(SafeFileHandle file)
     {
@@ -105,6 +109,12 @@ internal static partial class PlatformCalls
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial SafeFileHandle Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Link(string existing, string added);
+
+    [LibraryImport("kernel32", EntryPoint = "CreateHardLinkW", StringMarshalling = StringMarshalling.Utf16)]
+    private static partial int CreateHardLink(string added, string existing, nint securityAttributes);
 
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     private static partial int Lock(SafeFileHandle file, int operation);

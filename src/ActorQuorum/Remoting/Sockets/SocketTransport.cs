@@ -4,6 +4,7 @@ using System.Net.Security;
 using System.Net.Sockets;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Platform.Files;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -37,7 +38,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         _log = Logging.GetLogger(system, typeof(SocketTransport));
         _identity = TlsIdentity.Load(config.GetConfig("tls"), OnReload);
         _dialer = new(this, _identity, _stopping.Token);
-        _pending = new PendingConnections(Options.MaxPendingConnections);
+        _pending = new PendingConnections(Math.Min(Options.MaxPendingConnections, Descriptors.MaxPeerHandshakes));
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
     }
@@ -45,6 +46,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     public SocketTransportOptions Options { get; }
 
     public InboundLoad Load { get; }
+
+    private static DescriptorAccount Descriptors => DescriptorAccount.Process;
 
     public override bool IsResponsibleFor(Address remote) => true;
 
@@ -89,12 +92,16 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     {
         var association = new SocketAssociation(this, stream, received, _local!, remote) { Resolved = resolved };
         _open.TryAdd(association, true);
+        Descriptors.AddConnection();
         association.Start();
         if (_stopping.IsCancellationRequested) association.Close(DisassociateInfo.Shutdown);
         return association;
     }
 
-    public void Forget(SocketAssociation association) => _open.TryRemove(association, out _);
+    public void Forget(SocketAssociation association)
+    {
+        if (_open.TryRemove(association, out _)) Descriptors.RemoveConnection();
+    }
 
     private void OnReload(Exception? problem)
     {
@@ -164,7 +171,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         string? refusal = null;
         try
         {
-            if (!TryMakeRoomFor(remote)) throw new IOException($"{Options.MaxConnections} connections are already open");
+            if (!TryMakeRoomFor(remote)) throw new IOException($"{_open.Count} connections are already open");
             PeerSockets.Tune(socket, Options.StallTimeout);
             if (_identity is not null)
             {
@@ -208,7 +215,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     /// </summary>
     private bool TryMakeRoomFor(Address remote)
     {
-        if (_open.Count < Options.MaxConnections) return true;
+        var hasDescriptor = _open.Count < DescriptorAccount.MinPeers || Descriptors.RoomForPeers > 0;
+        if (_open.Count < Options.MaxConnections && hasDescriptor) return true;
         var busiest = _open.Keys.GroupBy(association => association.RemoteAddress.Host).MaxBy(host => host.Count());
         if (busiest is null || busiest.Key == remote.Host) return false;
         busiest.First().Close(DisassociateInfo.Unknown);

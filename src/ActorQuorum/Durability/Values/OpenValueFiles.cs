@@ -1,0 +1,79 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>
+/// Opens value files for reading on demand, and closes the least recently used one at the limit. A file that is being read stays open,
+/// so the limit can be exceeded by the number of reading threads. Any thread can use this class.
+/// </summary>
+internal sealed class OpenValueFiles(Func<int, IFile> open, int maxCount)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, LinkedListNode<Entry>> _entries = [];
+    private readonly LinkedList<Entry> _oldestFirst = new();
+
+    /// <inheritdoc cref="IFile.Read"/>
+    /// <exception cref="IOException">The file cannot be opened or read.</exception>
+    public int Read(ValueFile file, long offset, Span<byte> into)
+    {
+        var entry = Enter(file);
+        try
+        {
+            // Other files are opened and read in the meantime.
+            lock (entry.Opening) entry.Handle ??= open(file.Number);
+            return entry.Handle.Read(offset, into);
+        }
+        finally
+        {
+            Leave(entry);
+        }
+    }
+
+    /// <summary>Closes a file when its readers have finished. Later reads throw <see cref="ObjectDisposedException"/>.</summary>
+    public void Close(ValueFile file)
+    {
+        lock (_gate)
+        {
+            file.IsClosed = true;
+            if (_entries.TryGetValue(file.Number, out var node)) Remove(node);
+        }
+    }
+
+    private Entry Enter(ValueFile file)
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(file.IsClosed, file);
+            if (_entries.TryGetValue(file.Number, out var node)) _oldestFirst.Remove(node);
+            else _entries[file.Number] = node = new(new(file.Number));
+            _oldestFirst.AddLast(node);
+            Interlocked.Increment(ref node.Value.Users);
+            if (_entries.Count > maxCount) Remove(_oldestFirst.First!);
+            return node.Value;
+        }
+    }
+
+    private void Remove(LinkedListNode<Entry> node)
+    {
+        _entries.Remove(node.Value.Number);
+        _oldestFirst.Remove(node);
+        Leave(node.Value);
+    }
+
+    private static void Leave(Entry entry)
+    {
+        if (Interlocked.Decrement(ref entry.Users) == 0) entry.Handle?.Dispose();
+    }
+
+    private sealed class Entry(int number)
+    {
+        /// <summary>The readers, and the set itself while it contains the entry.</summary>
+        public int Users = 1;
+
+        public int Number => number;
+
+        public Lock Opening { get; } = new();
+
+        public IFile? Handle { get; set; }
+    }
+}

@@ -1,0 +1,37 @@
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>Reports a problem while the process has few file descriptors left for clients.</summary>
+internal sealed class DescriptorWatch(DutyContext context, DescriptorAccount descriptors) : IDuty
+{
+    private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(5);
+
+    private TimeSpan _nextCount;
+    private int? _reportedUse;
+
+    public void Tick()
+    {
+        if (!descriptors.IsLimited) return;
+        if (context.Now >= _nextCount)
+        {
+            _nextCount = context.Now + s_countPeriod;
+            descriptors.CountSoon();
+        }
+
+        int? used = descriptors.RoomForClients < descriptors.Limit / 10 ? descriptors.Used : null;
+        if (used == _reportedUse) return;
+        _reportedUse = used;
+        if (used is null)
+        {
+            context.Node.View.Problems.Clear(ProblemKind.DescriptorsNearlyUsed);
+            return;
+        }
+
+        context.Node.View.Problems.Set(new(
+            ProblemKind.DescriptorsNearlyUsed,
+            $"{context.Node.Name} uses {used} of its {descriptors.Limit} file descriptors, and refuses new clients before they run out.",
+            "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member."));
+    }
+}

@@ -1,0 +1,112 @@
+using System.Globalization;
+
+namespace ActorQuorum.Platform.Files;
+
+/// <summary>
+/// The file descriptors of a process (docs/reference/etcd-api.md, "Connection limits"). Storage reserves its bounded needs, and a
+/// connection is accepted only if those stay free. What the runtime and an embedding program use is measured. Any thread can use it.
+/// </summary>
+/// <param name="limit">The most descriptors that the process can open.</param>
+/// <param name="countOpen">Counts the open descriptors.</param>
+/// <param name="time">Limits the counting to once a second. If null, each call counts.</param>
+internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProvider? time = null)
+{
+    /// <summary>Connections to members that are always accepted: enough for a cluster of seven.</summary>
+    public const int MinPeers = 16;
+
+    /// <summary>What a node opens besides value files: log segments, snapshots that are written, sent or received, directories.</summary>
+    public const int StorageFiles = 16;
+
+    /// <summary>The runtime loads assemblies when they are first needed, and keeps two descriptors for each.</summary>
+    private const int RuntimeFiles = 48;
+
+    private const string ProcessLimits = "/proc/self/limits";
+    private const string OpenFiles = "Max open files";
+
+    private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(1);
+
+    private int _connections;
+    private int _reserved;
+    private int _others;
+    private long _countedAt;
+
+    public static DescriptorAccount Unlimited { get; } = new(int.MaxValue, static () => 0);
+
+    /// <summary>The account of this process. Only Linux reports a limit, and Windows has none.</summary>
+    public static DescriptorAccount Process { get; } = File.Exists(ProcessLimits) && ReadLimit(File.ReadLines(ProcessLimits)) is { } found
+        ? new(found, () => CountProcessFiles(found), TimeProvider.System)
+        : Unlimited;
+
+    public int Limit => limit;
+
+    public bool IsLimited => limit < int.MaxValue;
+
+    /// <summary>How many value files a node keeps open.</summary>
+    public int MaxValueFiles => Math.Clamp((limit / 16) - 12, 4, 1024);
+
+    /// <summary>How many connections to the peer port may be waiting for their handshake.</summary>
+    public int MaxPeerHandshakes => Math.Max(limit / 32, 8);
+
+    /// <summary>The descriptors in use, as of the last <see cref="Count"/>, with the connections since then.</summary>
+    public int Used => Volatile.Read(ref _others) + Volatile.Read(ref _connections);
+
+    /// <summary>How many more clients can connect. Negative if the node's own reserve is not free.</summary>
+    public int RoomForClients => RoomForPeers - MinPeers;
+
+    public int RoomForPeers => limit - Used - Volatile.Read(ref _reserved) - RuntimeFiles - Math.Min(MaxPeerHandshakes, 64);
+
+    /// <summary>Reads the soft limit from the lines of <c>/proc/self/limits</c>. Null if there is none.</summary>
+    public static int? ReadLimit(IEnumerable<string> limits)
+    {
+        var line = limits.FirstOrDefault(line => line.StartsWith(OpenFiles, StringComparison.Ordinal)) ?? "";
+        var soft = line[Math.Min(OpenFiles.Length, line.Length)..].Split(' ', StringSplitOptions.RemoveEmptyEntries).FirstOrDefault();
+        return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out var maxOpenFiles) ? maxOpenFiles : null;
+    }
+
+    /// <summary>Keeps descriptors free of connections. A negative count returns them.</summary>
+    public void Reserve(int count) => Interlocked.Add(ref _reserved, count);
+
+    public void AddConnection() => Interlocked.Increment(ref _connections);
+
+    public void RemoveConnection() => Interlocked.Decrement(ref _connections);
+
+    /// <summary>Measures and returns <see cref="Used"/>. This can take milliseconds, so an actor must not call it.</summary>
+    public int Count()
+    {
+        if (time is not null)
+        {
+            var (last, now) = (Volatile.Read(ref _countedAt), time.GetTimestamp());
+            var isFresh = last != 0 && time.GetElapsedTime(last, now) < s_countPeriod;
+            if (isFresh || Interlocked.CompareExchange(ref _countedAt, now, last) != last) return Used;
+        }
+
+        // Connections come and go during the count. The lower number errs toward fewer free descriptors.
+        var (before, open) = (Volatile.Read(ref _connections), countOpen());
+        Volatile.Write(ref _others, Math.Max(0, open - Math.Min(before, Volatile.Read(ref _connections))));
+        return Used;
+    }
+
+    /// <summary>Updates <see cref="Used"/> without making the caller wait.</summary>
+    public void CountSoon()
+    {
+        if (time is null) Count();
+        else ThreadPool.UnsafeQueueUserWorkItem(static account => account.Count(), this, preferLocal: false);
+    }
+
+    private static int CountProcessFiles(int limit)
+    {
+        try
+        {
+            return Directory.EnumerateFileSystemEntries("/proc/self/fd").Count();
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return 0;
+        }
+        catch (IOException)
+        {
+            // Counting needs a descriptor too.
+            return limit;
+        }
+    }
+}

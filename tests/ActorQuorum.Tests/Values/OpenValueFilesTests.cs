@@ -1,0 +1,42 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Tests.Values;
+
+public sealed class OpenValueFilesTests
+{
+    [Fact]
+    public void A_store_has_more_value_files_than_the_process_can_open()
+    {
+        var rig = new ValueRig(ValueRig.Options with { FileBytes = 1000 });
+        rig.Disk.MaxOpenFiles = 8;
+        rig.Restart();
+        rig.Fill(200);
+        rig.Fill(200, every: 2);
+        rig.Compact();
+        var digest = rig.Digest;
+
+        rig.Reclaim().MovedBytes.ShouldBeGreaterThan(0);
+        rig.Restart();
+
+        rig.Values.Files.All.Count().ShouldBeGreaterThan(40);
+        rig.Digest.ShouldBe(digest);
+        for (var i = 0; i < 200; i++) rig.Get(ValueRig.Key(i))!.ShouldStartWith($"<{i}@");
+    }
+
+    [Fact]
+    public void Clients_get_the_descriptors_that_neither_storage_nor_the_program_needs()
+    {
+        var open = 200;
+        var account = new DescriptorAccount(1024, () => open);
+        account.Count();
+        var room = account.RoomForClients;
+
+        account.Reserve(50);
+        account.AddConnection();
+        open += 1 + 100;
+        account.Count().ShouldBe(301);
+
+        account.RoomForClients.ShouldBe(room - 151);
+        account.RoomForPeers.ShouldBeGreaterThan(account.RoomForClients);
+    }
+}
