@@ -61,6 +61,10 @@ public sealed partial record NodeStatus
     /// <remarks>The level rises when all members run a release that supports a higher one. It never falls.</remarks>
     public int FeatureLevel { get; init; }
 
+    /// <summary>The current problems of this node, followed by those that the connected members have reported.</summary>
+    /// <remarks>A node that replays its log has the problem <c>starting</c>, whose description gives the progress.</remarks>
+    public IReadOnlyList<MemberProblem> Problems { get; init; } = [];
+
     internal MemberTrouble Trouble { get; init; }
 
     /// <summary>The node that this status describes. A program's wrapper passes the status on, and so keeps the node's watches.</summary>

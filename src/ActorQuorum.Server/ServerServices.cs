@@ -44,11 +44,11 @@ internal sealed class ServerServices : IDisposable
         IQuorumNode node, LimitOptions limits, int messageLimitBytes, MemoryBudget budget, AdminAddress? admin, bool? isTls,
         CallDrain drain, TimeProvider time, ILogger log)
     {
-        Startup = new(node, time);
+        Startup = new(node, limits.RequestTimeout, time);
         var access = new CallAccess(node, time, admin, log, Startup);
         Clients = new SlowClientGuard(time, log);
         Streams = new(budget, access);
-        _interceptor = new CallInterceptor(access, Clients, log);
+        _interceptor = new CallInterceptor(access, Startup, Clients, log);
         Methods = new GatewayMethods(_interceptor);
         var memory = new AnswerMemory(budget);
         Add(new KeyValueService(node, access, limits.RequestSizeBytes, memory), KeyValueBase.BindService);

@@ -62,6 +62,10 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
     /// <summary>Whether the node has not yet applied some other change to users or roles.</summary>
     public bool HasOutdatedUsers { get; set; }
 
+    public string? Starting { get; set; }
+
+    public ActorQuorum.Etcd.Examination Examine() => new();
+
     public bool IsReplayingAuth => IsLocked || HasOutdatedUsers;
 
     public AuthState Auth => IsLocked ? AuthState.Locked : _store.Auth;

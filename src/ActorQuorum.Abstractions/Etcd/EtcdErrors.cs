@@ -19,4 +19,9 @@ internal static class EtcdErrors
         "actorquorum: the write session has expired, so an earlier attempt may or may not have taken effect";
 
     public const string TooManyKeys = "actorquorum: the cluster holds too many idempotency keys; retry when older ones have expired";
+
+    /// <summary>Follows a member's name in each message that reports the progress of its start.</summary>
+    public const string Starting = " is starting: ";
+
+    public static bool IsStarting(string message) => message.Contains(Starting, StringComparison.Ordinal);
 }

@@ -52,6 +52,10 @@ internal static class CertificateFile
         return SslStreamCertificateContext.Create(leaf, chain, offline: true);
     }
 
+    /// <summary>Returns when a certificate or one of its intermediate certificates expires.</summary>
+    public static DateTime GetEnd(this SslStreamCertificateContext certificate) =>
+        certificate.IntermediateCertificates.Append(certificate.TargetCertificate).Min(each => each.NotAfter);
+
     /// <summary>Reads the trusted CA certificates.</summary>
     /// <param name="path">A PEM file with one or more certificates, or a DER file.</param>
     /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>

@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 
 namespace ActorQuorum.Cli.Clusters;
@@ -53,27 +54,36 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
         return ExitCode.Ok;
     }
 
-    /// <summary>Waits until all nodes accept connections. The service manager limits this time.</summary>
+    /// <summary>Waits until all nodes accept connections and have replayed their logs. The service manager limits this time.</summary>
     private async Task ReportReadyAsync(ServiceManager service, CancellationToken cancellationToken)
     {
-        foreach (var address in members.Select(member => HostAndPort.Parse(member.ClientAddress)))
+        foreach (var member in members)
         {
-            while (true)
+            while (!await IsListeningAsync(HostAndPort.Parse(member.ClientAddress), cancellationToken))
+                await Task.Delay(ConnectPause, cancellationToken);
+            using var endpoint = new Endpoint(member.ClientAddress);
+            while ((await HealthAnswer.AskAsync(endpoint, isLive: false, StopTimeout)).Failure is { } why && EtcdErrors.IsStarting(why))
             {
-                try
-                {
-                    using var client = new TcpClient();
-                    await client.ConnectAsync(address.Host, address.Port, cancellationToken);
-                    break;
-                }
-                catch (SocketException)
-                {
-                    await Task.Delay(ConnectPause, cancellationToken);
-                }
+                service.ReportProgress(why);
+                await Task.Delay(ConnectPause, cancellationToken);
             }
         }
 
         service.ReportReady();
+    }
+
+    private static async Task<bool> IsListeningAsync(HostAndPort address, CancellationToken cancellationToken)
+    {
+        try
+        {
+            using var client = new TcpClient();
+            await client.ConnectAsync(address.Host, address.Port, cancellationToken);
+            return true;
+        }
+        catch (SocketException)
+        {
+            return false;
+        }
     }
 
     private async Task StopAsync(Task allExited)

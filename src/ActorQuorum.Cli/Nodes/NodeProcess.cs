@@ -1,4 +1,6 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.NodeState;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging;
 
@@ -7,7 +9,11 @@ namespace ActorQuorum.Cli.Nodes;
 /// <summary>Starts and stops a node together with its client-facing server.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
+    /// <summary>The start of the log line that scripts wait for.</summary>
+    public const string Serving = "serving clients at";
+
     private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
 
     private readonly QuorumNode _node;
     private readonly EtcdServer _server;
@@ -24,35 +30,49 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// <summary>Completes when the node has stopped. Faults if the node has failed.</summary>
     public Task Completion => _node.Completion;
 
+    /// <summary>Loads the data and opens the ports. Call <see cref="WaitUntilServingAsync"/> next.</summary>
     public static async Task<NodeProcess> StartAsync(
-        NodeOptions options,
-        ILoggerFactory loggers,
-        Func<CancellationToken, Task<QuorumNode>> startNode,
-        CancellationToken cancellationToken)
+        NodeOptions options, ILoggerFactory loggers, ServiceManager service, CancellationToken cancellationToken)
     {
         // A joining node can become a voter before its server starts. If it then exited, a cluster of two would lose its quorum.
         if (options.Join is not null) await EtcdServer.CheckAsync(options, loggers, cancellationToken);
-        var self = options.Members.Single(member => member.Name == options.Name);
-        var node = await startNode(cancellationToken);
+        var node = await OpenAsync(options, loggers, service, cancellationToken);
         try
         {
             var server = await EtcdServer.StartAsync(node, options, loggers, cancellationToken);
-            var logger = loggers.CreateLogger<NodeProcess>();
-            logger.LogInformation(
-                "serving clients at {Client}{Tls}, peers at {Peer}",
-                self.ClientAddress, options.Server.Tls is null ? "" : " with TLS", self.PeerAddress);
-            if (options.Server.ListenAddresses.Count > 0)
-                logger.LogInformation("listening for clients on {Addresses}", string.Join(", ", server.Addresses));
-            if (server.MonitoringAddresses.Count > 0)
-                logger.LogInformation("serving health checks and metrics at {Addresses}", string.Join(", ", server.MonitoringAddresses));
-            if (server.AdminAddress is { } admin) logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
-            return new NodeProcess(node, server, logger);
+            return new NodeProcess(node, server, loggers.CreateLogger<NodeProcess>());
         }
         catch
         {
             await node.DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Waits for a long replay, and then logs the addresses. Returns false if the node stops or is asked to stop first.</summary>
+    public async Task<bool> WaitUntilServingAsync(NodeOptions options, ServiceManager service, Task stopRequested)
+    {
+        if (!_node.Replayed.IsCompleted)
+        {
+            var ended = Task.WhenAny(_node.Replayed, stopRequested);
+            while (await Task.WhenAny(ended, Task.Delay(ProgressPeriod)) != ended)
+                if (_node.Status.GetProblem() is { } progress)
+                    service.ReportProgress(progress);
+            if (stopRequested.IsCompleted || Completion.IsCompleted) return false;
+        }
+
+        var self = options.Members.Single(member => member.Name == options.Name);
+        _logger.LogInformation(
+            Serving + " {Client}{Tls}, peers at {Peer}",
+            self.ClientAddress, options.Server.Tls is null ? "" : " with TLS", self.PeerAddress);
+        if (options.Server.ListenAddresses.Count > 0)
+            _logger.LogInformation("listening for clients on {Addresses}", string.Join(", ", _server.Addresses));
+        if (_server.MonitoringAddresses.Count > 0)
+            _logger.LogInformation("serving health checks and metrics at {Addresses}", string.Join(", ", _server.MonitoringAddresses));
+        if (_server.AdminAddress is { } admin) _logger.LogInformation("serving administrative calls and metrics at {Admin}", admin);
+        if (_node.Status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting)) is { } start)
+            _logger.LogInformation("{Progress} {Remedy}", start.Description, start.Remedy);
+        return true;
     }
 
     /// <summary>
@@ -82,6 +102,25 @@ internal sealed class NodeProcess : IAsyncDisposable
         _idleMemory.Dispose();
         await _server.DisposeAsync();
         await _node.DisposeAsync();
+    }
+
+    /// <summary>If loading the data takes long, a provisional server answers the probes and tells clients the progress.</summary>
+    private static async Task<QuorumNode> OpenAsync(
+        NodeOptions options, ILoggerFactory loggers, ServiceManager service, CancellationToken cancellationToken)
+    {
+        var progress = new OpeningProgress(options.Name);
+        var opened = Task.Run(() => QuorumNode.OpenAsync(options, new(), loggers, progress, cancellationToken), CancellationToken.None);
+        await using var provisional = new OpeningServer(progress.Describe);
+        var isListening = false;
+        while (await Task.WhenAny(opened, Task.Delay(ProgressPeriod, CancellationToken.None)) != opened)
+        {
+            if (!progress.IsReading) continue;
+            service.ReportProgress(progress.Describe());
+            if (!isListening) await provisional.ListenAsync(options, cancellationToken);
+            isListening = true;
+        }
+
+        return await opened;
     }
 
     private async Task<bool> TryStopAsync(Task requestedAgain)

@@ -21,7 +21,7 @@ internal static class NodeRun
         NodeProcess process;
         try
         {
-            var start = NodeProcess.StartAsync(options, loggers, token => QuorumNode.StartAsync(options, loggers, token), starting.Token);
+            var start = NodeProcess.StartAsync(options, loggers, service, starting.Token);
 
             if (await Task.WhenAny(start, stop.Requested) != start)
                 await starting.CancelAsync();
@@ -40,7 +40,7 @@ internal static class NodeRun
             throw new CommandFailedException(ExitCode.Failed, e.Message, e);
         }
 
-        service.ReportReady();
+        if (await process.WaitUntilServingAsync(options, service, stop.Requested)) service.ReportReady();
         var first = await Task.WhenAny(stop.Requested, process.Completion);
         service.ReportStopping();
         if (first == stop.Requested)

@@ -8,6 +8,7 @@ namespace ActorQuorum.Cli.Nodes;
 internal sealed class ServiceManager
 {
     private readonly SystemdNotifier _notifier = new();
+    private string? _progress;
 
     // Role scripts and child nodes must not inherit the socket, or they would report the state of the whole service.
     public ServiceManager() => Environment.SetEnvironmentVariable("NOTIFY_SOCKET", null);
@@ -15,10 +16,18 @@ internal sealed class ServiceManager
     public bool IsListening => _notifier.IsEnabled;
 
     /// <summary>
-    /// Reports that the ports are open. This must not wait for a quorum, because <c>systemctl start</c> would then block on the first
-    /// member.
+    /// Reports that the node serves clients, or cannot do so without other members. This must not wait for a quorum, because
+    /// <c>systemctl start</c> would then block on the first member.
     /// </summary>
-    public void ReportReady() => Report(ServiceState.Ready);
+    public void ReportReady() => Report(_progress is null ? ServiceState.Ready : new($"{ServiceState.Ready}\nSTATUS="));
+
+    /// <summary>Shows the progress in <c>systemctl status</c>. While it changes, the start does not time out.</summary>
+    public void ReportProgress(string progress)
+    {
+        const long ExtensionMicroseconds = 120_000_000;
+        if (progress != _progress) Report(new($"STATUS={progress}\nEXTEND_TIMEOUT_USEC={ExtensionMicroseconds}"));
+        _progress = progress;
+    }
 
     public void ReportStopping() => Report(ServiceState.Stopping);
 

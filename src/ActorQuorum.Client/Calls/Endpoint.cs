@@ -75,6 +75,9 @@ internal sealed class Endpoint : IDisposable
 
     public Login? Login { get; }
 
+    /// <summary>When the client's certificate expires, if there is one.</summary>
+    public DateTime? CertificateEnd => _tls?.CertificateEnd;
+
     /// <summary>When the node last failed to answer; 0 if it has answered since.</summary>
     public long FailedAt
     {

@@ -203,7 +203,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         try
         {
             var status = await GetStatusAsync(endpoint, timeLeft, useLongTimeout, cancellationToken).ConfigureAwait(false);
-            return (status.Leader == 0 ? ProbeResult.Leaderless : ProbeResult.Ready, null);
+            return (status.Leader == 0 || status.Errors.Any(EtcdErrors.IsStarting) ? ProbeResult.Leaderless : ProbeResult.Ready, null);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
         {

@@ -24,6 +24,8 @@ internal sealed class TlsClient
 
     public bool HasCertificate => _certificate is not null;
 
+    public DateTime? CertificateEnd => _certificate?.GetEnd();
+
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
 

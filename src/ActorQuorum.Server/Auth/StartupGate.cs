@@ -1,4 +1,8 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Node;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Requests;
+using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;
 
@@ -15,13 +19,14 @@ internal sealed class StartupGate : IDisposable
 
     private readonly IQuorumNode _node;
     private readonly IServedNode? _auth;
+    private readonly TimeSpan _requestTimeout;
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ITimer? _timer;
 
-    public StartupGate(IQuorumNode node, TimeProvider time)
+    public StartupGate(IQuorumNode node, TimeSpan requestTimeout, TimeProvider time)
     {
-        (_node, _auth, _time) = (node, IServedNode.Of(node), time);
+        (_node, _auth, _requestTimeout, _time) = (node, IServedNode.Of(node), requestTimeout, time);
         if (HasStarted()) return;
         _timer = time.CreateTimer(_ => CheckLater(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         CheckLater();
@@ -33,6 +38,27 @@ internal sealed class StartupGate : IDisposable
     /// <summary>Whether the log has changes to users or roles that the node has not reapplied yet.</summary>
     public bool IsReplaying => _auth is { IsReplayingAuth: true };
 
+    /// <inheritdoc cref="IServedNode.Starting"/>
+    public string? Progress => _auth?.Starting;
+
+    /// <summary>
+    /// Delays a call that needs an up-to-date node while there is a <see cref="Progress"/>. It gives up before the client does, so that
+    /// the client learns the reason, and knows that a write had no effect.
+    /// </summary>
+    /// <exception cref="RpcException">The node is still starting.</exception>
+    public async Task WaitForReplayAsync(object request, ServerCallContext call)
+    {
+        const double ShareOfDeadline = 0.75;
+        if (!CallAccess.IsDataCall(call.Method) || IsSerializableRead(request, call.Method)) return;
+        var (startedAt, timeLeft) = (_time.GetTimestamp(), (call.Deadline - DateTime.UtcNow) * ShareOfDeadline);
+        while (Progress is { } progress)
+        {
+            var waited = _time.GetElapsedTime(startedAt) + s_checkPeriod;
+            if (waited >= timeLeft || waited >= _requestTimeout) throw ErrorTable.Starting(progress).ToException();
+            await Task.Delay(s_checkPeriod, _time, call.CancellationToken);
+        }
+    }
+
     /// <summary>Waits until the node has started, but at most for <see cref="MaxWait"/>.</summary>
     public async Task WaitAsync(CancellationToken cancellationToken)
     {
@@ -41,6 +67,10 @@ internal sealed class StartupGate : IDisposable
     }
 
     public void Dispose() => _timer?.Dispose();
+
+    private static bool IsSerializableRead(object request, string method) =>
+        method == "/etcdserverpb.KV/Range" && request is byte[] message
+        && RangeFields.Read(message.AsMemory(Command.PrefixBytes), out var range) is null && range.IsSerializable;
 
     private bool HasStarted()
     {

@@ -16,9 +16,6 @@ internal sealed class HealthReport
     /// <summary>How long an outage lasts before recovery is mentioned. Recovery can lose data, and a reboot takes less time.</summary>
     private static readonly TimeSpan s_recoveryDelay = TimeSpan.FromMinutes(15);
 
-    private const double QuotaWarningRatio = 0.9;
-    private const long LowDiskBytes = 512L << 20;
-
     private readonly IReadOnlyList<ObservedMember> _members;
     private readonly Func<MemberId, string> _getName;
     private readonly List<Notice> _notices = [];
@@ -39,8 +36,8 @@ internal sealed class HealthReport
         foreach (var alarm in alarms.Raised) Add(alarm, isActivatedByClient: false);
         CheckMembers(status.FeatureLevel);
         CheckReleases(status.FeatureLevel);
-        CheckSpace();
-        (Health, Headline, Explanation) = leaderless is { } time ? WithoutLeader(time) : WithLeader();
+        CheckProblems();
+        (Health, Headline, Explanation) = leaderless is { } time ? WithoutLeader(time) : WhileStarting(status) ?? WithLeader();
         _notices.Sort((one, other) => other.Severity.CompareTo(one.Severity));
     }
 
@@ -59,6 +56,15 @@ internal sealed class HealthReport
     private int QuorumSize => (Voters / 2) + 1;
 
     private int ReadyVoters => _members.Count(member => member.IsReadyVoter);
+
+    private (Health, string, string)? WhileStarting(NodeStatus status)
+    {
+        if (_members.Any(member => member.Info.Id == status.Leader && member.IsStarting))
+            return (Health.Impaired, "Starting", "The cluster accepts writes when its leader has replayed its log.");
+        return _members.Any(member => member.Info.Id == status.Self.Id && member.IsStarting)
+            ? (Health.Impaired, "Starting", "This node serves clients when it has caught up. Use another member until then.")
+            : null;
+    }
 
     private (Health, string, string) WithLeader()
     {
@@ -144,37 +150,21 @@ internal sealed class HealthReport
                 $"The level rises once a newer release runs on {awaited}. After that, no member can go back.");
     }
 
-    private void CheckSpace()
+    private void CheckProblems()
     {
         foreach (var member in _members)
         {
             if (member.Summary is not { } summary) continue;
             var name = _getName(member.Info.Id);
-            if (summary.FreeBytes < LowDiskBytes)
-                Add(
-                    Health.Impaired, $"The disk of {name} has only {summary.FreeBytes >> 20} MiB left.",
-                    "Free some space before the cluster starts refusing writes.");
-            if (IsNearMemoryQuota(summary))
-                Add(
-                    Health.Impaired, $"The store of {name} has nearly reached its memory quota.",
-                    "Delete keys, or raise storage.quota on all members.");
-            if (IsNearDiskQuota(summary))
-                Add(
-                    Health.Impaired, $"The store of {name} has nearly reached its disk quota.",
-                    "Delete keys, or raise storage.disk-quota on all members.");
+            foreach (var problem in summary.Problems) Add(Health.Impaired, problem.Description, problem.Remedy);
 
-            // The counts cannot tell whether damage remains, so this notice does not change the cluster's health.
+            // Damage that remains is one of the problems, so this notice does not change the cluster's health.
             if (summary.DamagedValues > 0)
                 Add(
                     Health.Good, $"{name} has found damaged values on its disk, and has healed {summary.HealedValues} since it started.",
-                    "Check its disk. If no member could supply a value, its log names the key.");
+                    "Check its disk.");
         }
     }
-
-    private static bool IsNearMemoryQuota(NodeSummary summary) => summary.StateSizeBytes > summary.StateQuotaBytes * QuotaWarningRatio;
-
-    private static bool IsNearDiskQuota(NodeSummary summary) =>
-        summary.DiskQuotaBytes > 0 && summary.StoreBytes > summary.DiskQuotaBytes * QuotaWarningRatio;
 
     private string AdviseOnSpace(MemberId id) => _members.FirstOrDefault(member => member.Info.Id == id)?.Summary switch
     {

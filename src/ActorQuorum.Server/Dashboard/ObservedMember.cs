@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
+using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Server.Dashboard;
@@ -35,6 +36,8 @@ internal sealed class ObservedMember
         { Role: ActorQuorum.Role.Follower } => Info.IsLearner ? "learner" : "follower",
         _ => "candidate",
     };
+
+    public bool IsStarting => Summary?.Problems.Any(problem => problem.Is(ProblemKind.Starting)) == true;
 
     public bool IsReadyVoter => !Info.IsLearner && Summary is { CanVote: true, Trouble: MemberTrouble.None };
 

@@ -12,7 +12,10 @@ internal static class ErrorReason
 
     public static RpcException ToException(this Status status, Exception cause)
     {
-        if (cause is not QuorumException { Error: QuorumError.NoSpace or QuorumError.TimedOut }) return status.ToException();
+        if (cause is not QuorumException { Error: var error }) return status.ToException();
+        var isStarting = EtcdErrors.IsStarting(cause.Message) && status.StatusCode == StatusCode.Unavailable;
+        if (isStarting && error != QuorumError.OutcomeUnknown) return ErrorTable.Starting(cause.Message).ToException();
+        if (!isStarting && error is not (QuorumError.NoSpace or QuorumError.TimedOut)) return status.ToException();
         var reason = Encoding.UTF8.GetBytes(cause.Message, 0, Math.Min(cause.Message.Length, MaxLength));
         return new(status, new Metadata { { EtcdErrors.ReasonTrailer, reason } }, status.Detail);
     }

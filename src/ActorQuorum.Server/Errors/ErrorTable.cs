@@ -72,6 +72,9 @@ internal static class ErrorTable
     public static Status TryAgain(Status cause) =>
         new(StatusCode.Unavailable, $"actorquorum: try again: {cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]}");
 
+    /// <summary>The node is starting, and the call had no effect.</summary>
+    public static Status Starting(string progress) => TryAgain(new(StatusCode.Unavailable, $"actorquorum: {progress}"));
+
     public static RpcException ToException(this Status status) => new(status, status.Detail);
 
     public static RpcException ToException(this Refusal refusal) => new Status((StatusCode)refusal.Code, refusal.Error).ToException();

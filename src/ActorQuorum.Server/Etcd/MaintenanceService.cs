@@ -120,10 +120,15 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             response.Errors.Add(ErrorTable.NoLeader.Detail);
         }
 
-        if (status.GetProblem() is { } problem)
+        // Tools take any error as a sign that the member is unusable, so warnings are no errors.
+        var errors = status.GetOwnProblems().Where(problem => !problem.IsWarning).Select(problem => problem.ToString());
+        response.Errors.Add(errors.Prepend(status.GetProblem()).OfType<string>().Distinct().Select(error => $"actorquorum: {error}"));
+        response.Problems.Add(status.Problems.Select(problem => new StatusProblem
         {
-            response.Errors.Add($"actorquorum: {problem}");
-        }
+            Member = problem.Member.Value, Kind = problem.Kind, Description = problem.Description, Remedy = problem.Remedy,
+            Warning = problem.IsWarning,
+        }));
+        if (request.Examine) response.Examination = IServedNode.Of(node)?.Examine();
 
         foreach (var alarm in await node.ReadAlarmsAsync(context.CancellationToken))
         {

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>Authorizes each call, and converts exceptions from the services to etcd's status codes and messages.</summary>
-internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients, ILogger log) : Interceptor
+internal sealed class CallInterceptor(CallAccess access, StartupGate startup, SlowClientGuard clients, ILogger log) : Interceptor
 {
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
@@ -19,11 +19,12 @@ internal sealed class CallInterceptor(CallAccess access, SlowClientGuard clients
         try
         {
             access.Check(request, context);
+            if (startup.Progress is not null) await startup.WaitForReplayAsync(request, context);
             return await continuation(request, context);
         }
         catch (RpcException refusal) when (early.Includes(refusal.Status))
         {
-            throw EarlyRefusals.GetReplacement(request).ToException();
+            throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : EarlyRefusals.GetReplacement(request)).ToException();
         }
         catch (Exception error) when (error is not RpcException)
         {

@@ -17,6 +17,12 @@ internal sealed class HealthService(NodeProbes probes, CallDrain drain, TimeProv
     /// <summary>The trailer in which <c>Check</c> says why the node is not serving, in UTF-8.</summary>
     public const string ProblemTrailer = "actorquorum-problem-bin";
 
+    /// <summary>The trailer that repeats for each of <see cref="NodeStatus.Problems"/>, in UTF-8.</summary>
+    public const string NoticeTrailer = "actorquorum-notice-bin";
+
+    /// <summary>Clients limit the size of trailers, typically to 8 KiB.</summary>
+    private const int MaxNoticeBytes = 3000;
+
     private static readonly TimeSpan s_watchPeriod = TimeSpan.FromSeconds(1);
 
     public void OnServiceMethodDiscovery(ServiceMethodProviderContext<HealthService> context)
@@ -39,6 +45,10 @@ internal sealed class HealthService(NodeProbes probes, CallDrain drain, TimeProv
         if (status == ServingStatus.ServiceUnknown)
             throw new RpcException(new(StatusCode.NotFound, $"unknown service: use {Liveness}, {Readiness} or the empty name"));
         if (problem is not null) call.ResponseTrailers.Add(ProblemTrailer, Encoding.UTF8.GetBytes(problem));
+        var room = MaxNoticeBytes;
+        foreach (var notice in probes.Problems.Select(notice => Encoding.UTF8.GetBytes(notice.ToString())))
+            if ((room -= notice.Length) >= 0)
+                call.ResponseTrailers.Add(NoticeTrailer, notice);
         return new() { Status = status };
     }
 

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.Text.Json;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Server.Metrics;
 using Microsoft.AspNetCore.Http;
@@ -25,21 +27,53 @@ internal sealed class NodePages(NodeProbes probes, MetricReader metrics, AdminAd
         _ => null,
     };
 
+    public static HttpReply ToReply(string? problem) => problem is null
+        ? HttpReply.Text(StatusCodes.Status200OK, "ok\n")
+        : HttpReply.Text(StatusCodes.Status503ServiceUnavailable, $"[-]{problem}\n");
+
+    /// <summary>Without problems, the body is the same as etcd's.</summary>
+    public static HttpReply ToHealthReply(string? reason, IReadOnlyList<MemberProblem> problems)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body, HttpReply.JsonOptions))
+        {
+            json.WriteStartObject();
+            json.WriteString("health", reason is null ? "true" : "false");
+            json.WriteString("reason", reason ?? "");
+            if (problems.Count > 0) WriteProblems(json, problems);
+            json.WriteEndObject();
+        }
+
+        return new(reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, HttpReply.Json, body.WrittenMemory);
+    }
+
+    private static void WriteProblems(Utf8JsonWriter json, IReadOnlyList<MemberProblem> problems)
+    {
+        json.WriteStartArray("problems");
+        foreach (var problem in problems)
+        {
+            json.WriteStartObject();
+            json.WriteString("member", $"{problem.Member.Value:x}");
+            json.WriteString("kind", problem.Kind);
+            json.WriteString("description", problem.Description);
+            json.WriteString("remedy", problem.Remedy);
+            json.WriteBoolean("warning", problem.IsWarning);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
     private async Task<HttpReply> HealthAsync(HttpContext context)
     {
         var query = context.Request.Query;
-        return await probes.CheckHealthAsync(query["serializable"] == "true", query["exclude"], context.RequestAborted) is { } reason
-            ? HttpReply.JsonText(StatusCodes.Status503ServiceUnavailable, $$"""{"health":"false","reason":"{{reason}}"}""")
-            : HttpReply.JsonText(StatusCodes.Status200OK, """{"health":"true","reason":""}""");
+        var reason = await probes.CheckHealthAsync(query["serializable"] == "true", query["exclude"], context.RequestAborted);
+        return ToHealthReply(reason, probes.Problems);
     }
 
     private async Task<HttpReply> LivezAsync(HttpContext context) => ToReply(await probes.CheckLivenessAsync(context.RequestAborted));
 
     private async Task<HttpReply> ReadyzAsync(HttpContext context) => ToReply(await probes.CheckReadinessAsync(context.RequestAborted));
-
-    private static HttpReply ToReply(string? problem) => problem is null
-        ? HttpReply.Text(StatusCodes.Status200OK, "ok\n")
-        : HttpReply.Text(StatusCodes.Status503ServiceUnavailable, $"[-]{problem}\n");
 
     private Task<HttpReply> MetricsAsync(HttpContext context) => Task.FromResult(admin is null || admin.IsUsedBy(context.Connection)
         ? HttpReply.Text(StatusCodes.Status200OK, PrometheusText.Write(metrics.Collect())) with { ContentType = PrometheusText.ContentType }

@@ -12,9 +12,12 @@ internal sealed class NodeProbes(IQuorumNode node, CallDrain drain)
     // As in etcd, a health check fails if its test read takes longer than this.
     private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(1);
 
+    public IReadOnlyList<MemberProblem> Problems => node.Status.Problems;
+
     /// <summary>
     /// etcd's health check: no alarm is active, the node is not in trouble, it has a leader, and a linearizable read succeeds. With
-    /// <paramref name="isSerializable"/>, only the node itself is checked.
+    /// <paramref name="isSerializable"/>, only the node itself is checked. Supervisors use that form as a liveness probe, so it ignores
+    /// the <see cref="Problems"/>, which no restart solves.
     /// </summary>
     public async Task<string?> CheckHealthAsync(bool isSerializable, StringValues excludedAlarms, CancellationToken cancellationToken)
     {
@@ -25,6 +28,7 @@ internal sealed class NodeProbes(IQuorumNode node, CallDrain drain)
             : node.Status.Trouble is not MemberTrouble.None and var trouble ? $"MEMBER {trouble}"
             : !isSerializable && drain.Begun.IsCompleted ? "STOPPING"
             : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
+            : !isSerializable && FindFailure(excludedAlarms) is { } failure ? failure
             : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, cancellationToken) is { } error
                 ? $"RANGE ERROR:{error}"
             : null;
@@ -45,6 +49,11 @@ internal sealed class NodeProbes(IQuorumNode node, CallDrain drain)
     }
 
     private static string? Describe(string check, string? error) => error is null ? null : $"{check} failed: {error}";
+
+    /// <summary>Returns this node's first problem that is more than a warning. Its kind is written like an alarm's name.</summary>
+    private string? FindFailure(StringValues excluded) => node.Status.GetOwnProblems().Where(problem => !problem.IsWarning)
+        .Select(problem => (Name: problem.Kind.ToUpperInvariant().Replace('-', '_'), problem.Description))
+        .Where(problem => !excluded.Contains(problem.Name)).Select(problem => $"{problem.Name} {problem.Description}").FirstOrDefault();
 
     /// <summary>
     /// Returns the alarms that affect this node's clients. Corruption on another member is ignored if this node still serves reads.

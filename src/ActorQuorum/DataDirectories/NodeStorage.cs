@@ -62,7 +62,7 @@ internal sealed class NodeStorage : IDisposable
     /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
     public static NodeStorage Open(
         IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, KeyValueStore machine,
-        bool isReplaced = false)
+        bool isReplaced = false, OpeningProgress? progress = null)
     {
         if (options.Storage == StorageKind.Memory)
             return new(identity.ClusterId, newIncarnation(), DurableState.Empty, new MemoryLog(), null) { IsReset = isReplaced };
@@ -70,7 +70,9 @@ internal sealed class NodeStorage : IDisposable
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
         try
         {
-            var storage = Open(files, directory, options.Log, machine);
+            progress?.IsReading = true;
+            var storage = Open(files, directory, options.Log, machine, progress: progress);
+            progress?.IsReading = false;
             ThrowIfProcessorMissing(storage, directory, self.Name, machine);
             storage.NameFounders(identity);
             if (EtcdDirectory.Find(files, directory.Root, self.Name) is { } etcd)
@@ -86,7 +88,8 @@ internal sealed class NodeStorage : IDisposable
 
     /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
     public static NodeStorage Open(
-        IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore machine, bool isOwner = true)
+        IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore machine, bool isOwner = true,
+        OpeningProgress? progress = null)
     {
         var identity = directory.Identity;
         var notes = new List<string>();
@@ -102,7 +105,7 @@ internal sealed class NodeStorage : IDisposable
         var log = StoredLog.Open(files, directory, options, notes, out var group);
         try
         {
-            var snapshot = snapshots.Restore(machine.BeginRestore, notes);
+            var snapshot = snapshots.Restore(() => progress?.Observe(machine.BeginRestore()) ?? machine.BeginRestore(), notes);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
             values.Files.DeleteUnopened();

@@ -11,18 +11,25 @@ internal static class NodeHealth
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>Checks that the node can reach a leader and has caught up with the log.</summary>
+    /// <summary>Checks that the node can reach a leader and has caught up with the log. Its other problems only degrade it.</summary>
     public static async Task<HealthCheckResult> CheckReadyAsync(
         QuorumNode node, HealthStatus failureStatus, CancellationToken cancellationToken)
     {
+        if (node.Status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting)) is { } start)
+            return new(failureStatus, start.ToString());
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(s_timeout);
         try
         {
             // The key is irrelevant: a linearizable read succeeds only if there is a leader and this node has caught up.
             await node.Store.GetAsync("health", Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
-            if (node.Status.GetProblem() is { } problem) return new(failureStatus, problem);
-            return HealthCheckResult.Healthy(node.IsLeader ? "This node is the leader." : $"{FollowerPrefix}{node.Leader?.Name}.");
+            var status = node.Status;
+            if (status.GetProblem() is { } problem) return new(failureStatus, problem);
+            var role = node.IsLeader ? "This node is the leader." : $"{FollowerPrefix}{node.Leader?.Name}.";
+            var problems = string.Join(' ', status.Problems);
+            return status.GetOwnProblems().Any()
+                ? HealthCheckResult.Degraded(problems)
+                : HealthCheckResult.Healthy($"{role} {problems}".TrimEnd());
         }
         catch (QuorumException error)
         {

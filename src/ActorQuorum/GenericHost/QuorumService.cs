@@ -7,15 +7,25 @@ namespace ActorQuorum.GenericHost;
 /// Runs a node in a generic host. The node is already running when this service is created. When the host stops, the node hands over its
 /// leadership, finishes its requests and stops.
 /// </summary>
-internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services) : IHostedService
+internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services) : IHostedLifecycleService
 {
     private const int FailureExitCode = 1;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
         _ = WatchForFailureAsync();
         return Task.CompletedTask;
     }
+
+    /// <summary>The host reports its start after this phase. Its web server is running already, and answers the probes.</summary>
+    public async Task StartedAsync(CancellationToken cancellationToken) =>
+        await node.Replayed.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {

@@ -20,7 +20,7 @@ internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IS
         var stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
 
         // Start on the thread pool, so that the application's synchronization context cannot cause a deadlock.
-        return Task.Run(() => QuorumNode.StartAsync(options, builder, loggers, stopping), CancellationToken.None)
+        return Task.Run(() => QuorumNode.OpenAsync(options, builder, loggers, new(options.Name), stopping), CancellationToken.None)
             .GetAwaiter().GetResult();
     });
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Duties.Members;
+using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
@@ -17,6 +18,9 @@ internal interface IServedNode : IWatchSource
 
     /// <summary>Whether the node has restarted, and has not yet reapplied all changes to users and roles in its log.</summary>
     bool IsReplayingAuth { get; }
+
+    /// <inheritdoc cref="NodeView.Starting"/>
+    string? Starting { get; }
 
     /// <summary>The watches on the node's store. They end when the node stops or restarts with different data.</summary>
     WatchHub Watches { get; }
@@ -50,6 +54,9 @@ internal interface IServedNode : IWatchSource
     /// <summary>Asks all reachable members for their status, even without a leader, and waits briefly for their replies.</summary>
     /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>
     Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken);
+
+    /// <summary>Measures the node's clock, disk, descriptors, memory and certificates. It reads files, so it is slow.</summary>
+    Examination Examine();
 
     /// <summary>Takes a snapshot of this node's applied state. The caller must dispose it.</summary>
     /// <exception cref="QuorumException">

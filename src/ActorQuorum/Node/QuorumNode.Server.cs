@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
@@ -14,6 +15,8 @@ public sealed partial class QuorumNode : IServedNode
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;
 
+    string? IServedNode.Starting => _instance.Actors.View.Starting;
+
     MemoryBudget IServedNode.Memory => _services.Memory;
 
     string IServedNode.DataDirectory => _options.Storage == StorageKind.Disk ? Path.GetFullPath(_options.DataDirectory) : "";
@@ -25,6 +28,8 @@ public sealed partial class QuorumNode : IServedNode
     int IServedNode.KeyCount => _instance.Actors.View.State.View.Index.Live;
 
     WatchHub IServedNode.Watches => _instance.Watches;
+
+    Examination IServedNode.Examine() => NodeExamination.Take(_instance.Actors.Setup, _services.Files);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
 }

@@ -50,6 +50,9 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     /// <summary>Completes when no role script is running or waiting.</summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
 
+    /// <inheritdoc cref="StartWatch.Replayed"/>
+    internal Task Replayed { get; private set; } = Task.CompletedTask;
+
     /// <summary>Starts a node that has no processors.</summary>
     [System.Runtime.CompilerServices.OverloadResolutionPriority(-1)] // A null argument fits the other overload too.
     public static Task<QuorumNode> StartAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken = default)
@@ -61,6 +64,23 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     internal static async Task<QuorumNode> StartAsync(
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
+        var node = await OpenAsync(options, builder, loggers, new(options.Name), cancellationToken).ConfigureAwait(false);
+        try
+        {
+            if (!node.Replayed.IsCompleted) await node.Replayed.WaitAsync(cancellationToken).ConfigureAwait(false);
+            return node;
+        }
+        catch (OperationCanceledException)
+        {
+            await node.StopAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    /// <summary>Starts a node without waiting for <see cref="Replayed"/>, so that the caller can report the progress to others.</summary>
+    internal static async Task<QuorumNode> OpenAsync(
+        NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, OpeningProgress opening, CancellationToken cancellationToken)
+    {
         ThrowIfConstantElection(options);
         if (options.JoinAddresses.Count > 0)
             options = await JoinRequest.PrepareAsync(options, tls: null, refusesFounder: false, cancellationToken).ConfigureAwait(false);
@@ -68,7 +88,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
             options = options with { Warnings = [.. options.Warnings, nearby] };
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
-        var services = new NodeServices(options, loggers, builder, roles);
+        var services = new NodeServices(options, loggers, builder, roles) { Opening = opening };
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
         var node = new QuorumNode(services);
         try
@@ -173,9 +193,13 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
 
     private async Task StartInstanceAsync(CancellationToken cancellationToken)
     {
+        using var reports = _services.Time.CreateTimer(
+            _ => _services.Logger.LogInformation("{Progress}", _services.Opening.Describe().TrimEnd('.')), null,
+            StartProgress.LogPeriod, StartProgress.LogPeriod);
         var instance = await NodeInstance.StartAsync(
             _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
             isRestart: _instance is not null, cancellationToken).ConfigureAwait(false);
+        Replayed = new StartWatch(instance, _services.Time).Replayed;
         _instance = instance;
         _ = WatchAsync(instance);
 

@@ -54,6 +54,9 @@ internal sealed class NodeSetup(
 
     public long LogMemoryBytes => options.Storage == StorageKind.Disk ? options.Log.LogMemoryBytes : long.MaxValue;
 
+    /// <summary>The last index of the replay. It falls if a leader replaces the end of the recovered log.</summary>
+    public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
+
     /// <summary>Null if there is no disk.</summary>
     public DiskGauge? Disk { get; init; }
 

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Roles;
 using ActorQuorum.StateMachine;
 
@@ -73,7 +74,13 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
         set => _isStopping = value;
     }
 
-    public NodeProblems Problems { get; } = new();
+    public NodeProblems Problems { get; } = new(self.Id);
+
+    /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>
+    public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
+
+    /// <summary>A histogram of the recent flushes of the log.</summary>
+    public RecentDurations RecentFlushes { get; } = new();
 
     public object? Origin { get; set; }
 
@@ -111,6 +118,7 @@ internal sealed class NodeView(ulong clusterId, MemberInfo self, IReadOnlyList<M
                 ValueFilesSizeBytes = ValueFilesBytes,
                 CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
                 Trouble = core.Trouble,
+                Problems = Problems.Published,
                 Origin = Origin,
                 FeatureLevel = state.View.Level,
             };

@@ -158,6 +158,10 @@ internal sealed class PendingRequests(NodeSetup node)
             }
 
             var (error, message) = ExplainTimeout(request, leader, $"{request.Timeout.TotalSeconds:0.###} s");
+            if (request.Hold is not { Reason: not null } && FindStart(leader) is { } start)
+                message = error == QuorumError.OutcomeUnknown
+                    ? $"{start.Description} The command may or may not take effect: read the data before you retry."
+                    : start.ToString();
             Fail(request, error, message);
         }
     }
@@ -169,6 +173,10 @@ internal sealed class PendingRequests(NodeSetup node)
     public ImmutableArray<Request> All() => [.. _byId.Values];
 
     private static bool IsOwnCommand(Request request) => !request.IsQuery && !request.IsForwarded;
+
+    /// <summary>Returns the progress of this node or of its leader, if a start is what delays the requests.</summary>
+    private MemberProblem? FindStart(MemberId leader) => leader.IsNone ? null : node.View.Problems.Published
+        .FirstOrDefault(problem => (problem.Member == node.Self || problem.Member == leader) && problem.Is(ProblemKind.Starting));
 
     private (QuorumError, string) ExplainTimeout(Request request, MemberId leader, string timeout) => request switch
     {

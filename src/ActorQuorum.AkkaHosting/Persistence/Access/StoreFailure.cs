@@ -1,4 +1,5 @@
 using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
@@ -14,7 +15,7 @@ internal static class StoreFailure
                 + "storage.quota (memory) and of storage.disk-quota, and the disks have room. Delete events or snapshots, raise the quota "
                 + "that is full, or free disk space.",
             QuorumError.TooLarge => " Set max-write-size and chunk-size below the nodes' limits.request-size, or raise that limit.",
-            QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable =>
+            QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable when !EtcdErrors.IsStarting(cause.Message) =>
                 " The cluster may have no quorum. Check that a majority of the nodes is running.",
             _ => "",
         };

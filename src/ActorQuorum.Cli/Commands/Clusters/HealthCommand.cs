@@ -1,12 +1,8 @@
 using System.CommandLine;
-using System.Text;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Client.Calls;
-using ActorQuorum.Server.Http;
-using Grpc.Core;
-using Grpc.Health.V1;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
@@ -32,36 +28,13 @@ internal static class HealthCommand
             using var etcd = client.Connect(parsed);
             var isLive = parsed.GetValue(live);
             var results = await Task.WhenAll(etcd.Endpoints.Select(async endpoint =>
-                new Result(endpoint.Address, await CheckAsync(endpoint, isLive, client.Timeout(parsed)))));
+                new Result(endpoint.Address, await HealthAnswer.AskAsync(endpoint, isLive, client.Timeout(parsed)))));
             Print(results, isLive ? "live" : "ready", client.Format(parsed));
 
             // Every failure has the code 1, because Docker reserves other codes.
-            return Array.TrueForAll(results, result => result.Problem is null) ? ExitCode.Ok : ExitCode.Failed;
+            return Array.TrueForAll(results, result => result.Answer.Failure is null) ? ExitCode.Ok : ExitCode.Failed;
         });
         return command;
-    }
-
-    /// <summary>Returns the problem, or null.</summary>
-    private static async Task<string?> CheckAsync(Endpoint endpoint, bool isLive, TimeSpan timeout)
-    {
-        // The empty name means readiness, and etcd knows it too.
-        var request = new HealthCheckRequest { Service = isLive ? HealthService.Liveness : "" };
-        try
-        {
-            using var call = new Health.HealthClient(endpoint.Calls).CheckAsync(request, deadline: DateTime.UtcNow + timeout);
-            return (await call).Status == HealthCheckResponse.Types.ServingStatus.Serving ? null
-                : call.GetTrailers().GetValueBytes(HealthService.ProblemTrailer) is { } problem ? Encoding.UTF8.GetString(problem)
-                : "it is not serving";
-        }
-        catch (RpcException e)
-        {
-            return e.StatusCode switch
-            {
-                StatusCode.DeadlineExceeded => $"no answer in {timeout.TotalSeconds:0.#} s",
-                StatusCode.Unimplemented or StatusCode.NotFound => "the server does not have this check; use `aq status`",
-                _ => endpoint.TranslateException(e).Message,
-            };
-        }
     }
 
     private static void Print(Result[] results, string state, OutputFormat format)
@@ -71,23 +44,31 @@ internal static class HealthCommand
             JsonOutput.Print(json => json.WriteObjects(results, result =>
             {
                 json.WriteString("endpoint", result.Address);
-                json.WriteBoolean("health", result.Problem is null);
-                if (result.Problem is not null) json.WriteString("error", result.Problem);
+                json.WriteBoolean("health", result.Answer.Failure is null);
+                if (result.Answer.Failure is { } failure) json.WriteString("error", failure);
+                if (result.Answer.Problems.Count > 0) json.WriteStrings("problems", result.Answer.Problems);
             }));
+            return;
         }
-        else if (format == OutputFormat.Table)
+
+        if (format == OutputFormat.Table)
         {
             var table = Tables.Create("endpoint", state, "problem");
-            foreach (var (address, problem) in results)
+            foreach (var (address, problem) in results.Select(result => (result.Address, result.Answer.Failure)))
                 table.AddRow(Markup.Escape(address), problem is null ? "yes" : "no", Markup.Escape(problem ?? ""));
             Tables.Print(table);
         }
         else
         {
-            foreach (var (address, problem) in results)
+            foreach (var (address, problem) in results.Select(result => (result.Address, result.Answer.Failure)))
                 Console.WriteLine(problem is null ? $"{address} is {state}" : $"{address} is not {state}: {problem}");
         }
+
+        // Members repeat each other's problems.
+        foreach (var problem in results.SelectMany(result => result.Answer.Problems).Distinct())
+            if (!results.Any(result => result.Answer.Failure?.Contains(problem, StringComparison.Ordinal) == true))
+                Console.WriteLine(problem);
     }
 
-    private sealed record Result(string Address, string? Problem);
+    private sealed record Result(string Address, HealthAnswer Answer);
 }

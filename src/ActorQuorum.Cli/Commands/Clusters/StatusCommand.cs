@@ -81,12 +81,21 @@ internal static class StatusCommand
     private static void Print(Row[] rows, OutputFormat format)
     {
         if (format == OutputFormat.Json)
+        {
             PrintJson(rows);
-        else if (format == OutputFormat.Table)
+            return;
+        }
+
+        if (format == OutputFormat.Table)
             PrintTable(rows);
         else
             foreach (var row in rows)
                 Console.WriteLine(string.Join(", ", Columns(row).Take(OldCommand.StatusColumns)).TrimEnd());
+
+        // Scripts read the simple format line by line.
+        var output = format == OutputFormat.Table ? Console.Out : Console.Error;
+        foreach (var problem in ProblemOutput.Merge(rows.Select(row => row.Status).OfType<StatusResponse>()))
+            output.WriteLine($"{(problem.Warning ? "warning" : "problem")} ({problem.Kind}): {problem.ToLine()}");
     }
 
     private static object?[] Columns(Row row) => row.Status is { } status
@@ -117,14 +126,15 @@ internal static class StatusCommand
                 details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Level(status), Markup.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
         SpaceOutput.PrintTable(rows.Select(row => (row.Name, row.Status)));
-        foreach (var row in rows) PrintProblems(row);
+        foreach (var row in rows) PrintErrors(row);
     }
 
-    /// <summary>Prints what the node reports as errors. A missing leader is already shown in its role.</summary>
-    private static void PrintProblems(Row row)
+    /// <summary>Prints what the node reports as errors. A missing leader is shown in its role, and problems come later.</summary>
+    private static void PrintErrors(Row row)
     {
         const string Prefix = "actorquorum: ";
-        foreach (var error in row.Status?.Errors.Where(error => error != "etcdserver: no leader") ?? [])
+        if (row.Status is not { } status) return;
+        foreach (var error in status.Errors.Except(["etcdserver: no leader", .. status.Problems.Select(each => Prefix + each.ToLine())]))
             Console.WriteLine($"{row.Name}: {(error.StartsWith(Prefix, StringComparison.Ordinal) ? error[Prefix.Length..] : error)}");
     }
 
@@ -166,6 +176,7 @@ internal static class StatusCommand
 
         json.WriteString("data_directory", status.DataDirectory);
         json.WriteStrings("errors", status.Errors);
+        ProblemOutput.Write(json, status);
     }));
 
     /// <summary>Returns the ActorQuorum version, or the etcd version if the server is not an ActorQuorum node.</summary>

@@ -17,6 +17,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
+    private readonly LagWatch _lag = new(node);
     private readonly NodeFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
     private readonly EntryReader _reader = new(context, node);
@@ -121,6 +122,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);
         _troubles.Check(core, _context.Now);
+        _lag.Check(core, _context.Now);
     }
 
     private CoreStatus Publish(Effects effects)

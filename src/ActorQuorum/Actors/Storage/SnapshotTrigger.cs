@@ -53,6 +53,12 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
     /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
     private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.SizeBytes;
 
+    /// <summary>
+    /// Whether the node replays its log, and has room to finish that first. A snapshot would slow the replay down, and be outdated at once.
+    /// </summary>
+    private bool WaitsForReplay => _applied.Index < node.ReplayEnd && node.View.DiskSpace == DiskSpace.Enough
+        && node.Disk is not { IsNearReserve: true } && Covers(_neededIndex);
+
     public void Add(Entry applied)
     {
         if (applied.Kind == EntryKind.Configuration) _metadata = Metadata.After([applied]);
@@ -87,7 +93,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 
     public void TakeIfDue()
     {
-        if (_isCapturing || _applied.Index == 0 || !(_isRequested || IsDue())) return;
+        if (_isCapturing || _applied.Index == 0 || !(_isRequested || (IsDue() && !WaitsForReplay))) return;
         Restart(Metadata);
         if (node.Snapshots is null && !_isRequested)
         {

@@ -12,22 +12,40 @@ internal sealed record SurveyMembers(Action<ClusterSurvey> Answer) : DutyMessage
 /// <summary>Asks the StorageActor to measure the free disk space.</summary>
 internal sealed record MeasureSpace;
 
-/// <summary>Collects the status of all members for the web page. This works on any node, even without a leader.</summary>
+/// <summary>
+/// Collects the status of all members for the web page, and exchanges problems with them. This works on any node, even without a leader.
+/// </summary>
 internal sealed class MemberSurveys(DutyContext context) : IDuty
 {
     /// <summary>The maximum number of concurrent surveys. Each open web page has at most one survey in progress.</summary>
     private const int MaxSurveys = 16;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a member's problems are shown after its last report.</summary>
+    private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
     private readonly NodeSetup _node = context.Node;
     private readonly List<Survey> _surveys = [];
     private readonly ElectionHistory _elections = new(context.Node.Self);
+    private readonly QuotaWarnings _quotas = new(context.Node);
+    private readonly Dictionary<MemberId, TimeSpan> _reportedAt = [];
     private long _lastSurvey;
+    private TimeSpan _nextReportAt;
+    private bool _hadProblems;
 
     public void Tick()
     {
-        if (_surveys.Count > 0) _surveys.RemoveAll(survey => survey.TryComplete(context.Now));
+        CompleteSurveys();
+        if (context.Now < _nextReportAt) return;
+        _nextReportAt = context.Now + s_reportPeriod;
+        _node.View.RecentFlushes.Follow(_node.Tally.FsyncSeconds, context.Now);
+        _quotas.Update();
+        ReportProblems();
+        foreach (var (member, reportedAt) in _reportedAt)
+            if (context.Now - reportedAt > s_reportLifetime && _reportedAt.Remove(member))
+                _node.View.Problems.SetReported(member, []);
     }
 
     public void Handle(object message)
@@ -61,7 +79,26 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
     private void OnReply(MemberId from, SummaryReply reply)
     {
         _surveys.Find(survey => survey.Number == reply.Number)?.AddAnswer(from, reply.Summary);
-        Tick();
+        CompleteSurveys();
+        if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
+        _node.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
+    }
+
+    private void CompleteSurveys()
+    {
+        if (_surveys.Count > 0) _surveys.RemoveAll(survey => survey.TryComplete(context.Now));
+    }
+
+    /// <summary>Sends a summary unasked while there are problems, and once more after them. Older releases ignore it.</summary>
+    private void ReportProblems()
+    {
+        var hadProblems = _hadProblems;
+        _hadProblems = _node.View.Problems.All.Any();
+        if (!hadProblems && !_hadProblems) return;
+        var report = new SummaryReply(0, Summarize());
+        foreach (var member in _node.View.Members)
+            if (member.Id != _node.Self && _node.Peers.GetConnectionStatus(member.Id).IsConnected)
+                _node.Peers.Send(member.Id, report);
     }
 
     private NodeSummary Summarize()
@@ -92,6 +129,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
             WriteDurations = _node.Tally.ProposalSeconds.Counts,
             FlushDurations = _node.Tally.FsyncSeconds.Counts,
             Elections = _elections.RecordsAt(context.Now),
+            Problems = [.. _node.View.Problems.Published.Where(problem => problem.Member == _node.Self)],
         };
     }
 }

@@ -46,6 +46,8 @@ internal sealed partial class NodeInstance
 
     public NodeActors Actors { get; }
 
+    public bool IsLongReplay { get; private init; }
+
     /// <summary>The watches on the store. They end when this instance stops.</summary>
     public WatchHub Watches => _store.Watches;
 
@@ -88,7 +90,8 @@ internal sealed partial class NodeInstance
             FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
             DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
         };
-        var storage = NodeStorage.Open(services.Files, options, configured, services.Incarnations.Next, machine, isRestart);
+        var storage = NodeStorage.Open(
+            services.Files, options, configured, services.Incarnations.Next, machine, isRestart, services.Opening);
         var identity = NodeIdentity.FromStorage(configured, storage);
         machine.Watches.Reader = new(storage.Values, services.Time, options.Limits.RequestTimeout);
         machine.Watches.MaxLoadedBytes = options.Log.GetWatchBytes();
@@ -127,11 +130,12 @@ internal sealed partial class NodeInstance
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
             view.MembersChanged += changed;
+            var isLongReplay = storage.Durable.IsLongReplay();
             var auth = new StartupAuthGuard(storage.ReadNotableEntries());
             var actors = new NodeActors(environment.Actors, setup);
             storage.ForgetCommands();
             environment.Open(actors);
-            return new(services, environment, actors, storage, machine, auth);
+            return new(services, environment, actors, storage, machine, auth) { IsLongReplay = isLongReplay };
         }
         catch
         {

@@ -53,6 +53,7 @@ internal sealed class NodeInstruments : IDisposable
             () => _actors().Setup.Options.Election.Priority);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
+        Gauges("actorquorum.problem", "{problem}", "1 while this node has a problem of this kind.", () => MeasureProblems(View.Problems));
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
             () => tally.Commits);
@@ -163,6 +164,9 @@ internal sealed class NodeInstruments : IDisposable
 
     private static IEnumerable<Measurement<long>> MeasureFailures(NodeTally tally) => Enum.GetValues<QuorumError>().Distinct().Select(
         error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
+
+    private static IEnumerable<Measurement<long>> MeasureProblems(NodeProblems problems) => Enum.GetValues<ProblemKind>().Select(
+        kind => new Measurement<long>(problems.Find(kind) is null ? 0 : 1, new KeyValuePair<string, object?>("kind", kind.ToName())));
 
     private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
 

@@ -17,6 +17,8 @@ internal sealed record NodeServices(NodeOptions Options, ILoggerFactory Loggers,
     /// <summary>The node object, for <see cref="NodeStatus.Origin"/>.</summary>
     public object? Origin { get; init; }
 
+    public OpeningProgress Opening { get; init; } = new(Options.Name);
+
     public NodeTally Tally { get; } = new();
 
     public MemoryBudget Memory { get; } = MemoryBudget.Create(Options.Limits.ClientMemoryBytes);

@@ -38,8 +38,20 @@ internal static partial class MessageEncoding
             WriteDurations = { summary.WriteDurations.Select(count => (ulong)count) },
             FlushDurations = { summary.FlushDurations.Select(count => (ulong)count) },
             Elections = { summary.Elections.Select(ToWire) },
+            Problems = { summary.Problems.Take(NodeSummary.MaxProblems).Select(ToWire) },
         };
     }
+
+    private static Wire.Problem ToWire(MemberProblem problem) => new()
+    {
+        Kind = problem.Kind, Description = Shorten(problem.Description), Remedy = Shorten(problem.Remedy), IsWarning = problem.IsWarning,
+    };
+
+    private static MemberProblem FromWire(Wire.Problem m) =>
+        new(MemberId.None, Shorten(m.Kind), Shorten(m.Description), Shorten(m.Remedy)) { IsWarning = m.IsWarning };
+
+    private static string Shorten(string text) =>
+        text.Length <= NodeSummary.MaxProblemLength ? text : text[..(NodeSummary.MaxProblemLength - 1)] + "…";
 
     private static Wire.Election ToWire(ElectionRecord election) => new()
     {
@@ -81,6 +93,7 @@ internal static partial class MessageEncoding
             WriteDurations = Durations(m.WriteDurations),
             FlushDurations = Durations(m.FlushDurations),
             Elections = [.. m.Elections.Select(FromWire)],
+            Problems = [.. m.Problems.Take(NodeSummary.MaxProblems).Select(FromWire)],
         });
     }
 

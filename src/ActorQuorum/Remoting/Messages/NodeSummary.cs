@@ -8,6 +8,8 @@ internal sealed record NodeSummary
 {
     public const int MaxVersionLength = 100;
     public const int MaxElections = 16;
+    public const int MaxProblems = 32;
+    public const int MaxProblemLength = 500;
 
     /// <summary>The version of ActorQuorum.</summary>
     public required string Version { get; init; }
@@ -63,6 +65,9 @@ internal sealed record NodeSummary
 
     /// <summary>The most recent elections, newest first.</summary>
     public ImmutableArray<ElectionRecord> Elections { get; init; } = [];
+
+    /// <summary>The node's own problems. Their member is not sent, because it is the sender.</summary>
+    public ImmutableArray<MemberProblem> Problems { get; init; } = [];
 }
 
 internal enum ElectionCause

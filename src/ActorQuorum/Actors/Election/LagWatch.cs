@@ -1,0 +1,67 @@
+using ActorQuorum.Actors.Election.Priorities;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.NodeState;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Reports connected followers that lack entries which were committed long ago, and this node if it has not applied such entries. The lag
+/// is a time, because a number of entries means little without the load.
+/// </summary>
+internal sealed class LagWatch(NodeSetup node)
+{
+    public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(15);
+
+    /// <summary>A follower that has been silent for longer is down, and the reports about connections cover it.</summary>
+    private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly TrailingIndex _committed = new(MaxLag, 0);
+
+    /// <summary>When each follower last had all old entries, or was down. A follower that returns gets time to catch up.</summary>
+    private Dictionary<MemberId, TimeSpan> _notBehindAt = [];
+    private TimeSpan _nextAt;
+
+    public void Check(RaftCore core, TimeSpan now)
+    {
+        if (now < _nextAt) return;
+        _nextAt = now + s_period;
+        _committed.Follow(core.CommitIndex, now);
+        var applied = node.View.State.AppliedIndex;
+        Report(ProblemKind.ApplyingBehind, applied >= _committed.Value || node.View.Problems.Find(ProblemKind.Starting) is not null
+            ? null
+            : $"{node.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {core.CommitIndex - applied} entries.");
+        Report(ProblemKind.FollowersBehind, FindBehind(core, now) is [_, ..] behind
+            ? $"The leader {node.Name} has followers that are more than {MaxLag.TotalSeconds} s behind: {string.Join(", ", behind)}."
+            : null);
+    }
+
+    private List<string> FindBehind(RaftCore core, TimeSpan now)
+    {
+        var earlier = _notBehindAt;
+        _notBehindAt = [];
+        List<string> behind = [];
+        foreach (var follower in core.Followers)
+        {
+            var isBehind = follower.MatchIndex < _committed.Value && now - follower.LastHeard <= s_maxSilence;
+            var since = _notBehindAt[follower.Id] = isBehind ? earlier.GetValueOrDefault(follower.Id, now) : now;
+            if (now - since >= MaxLag) behind.Add($"{node.NameOf(follower.Id)} lacks {core.CommitIndex - follower.MatchIndex} entries");
+        }
+
+        return behind;
+    }
+
+    private void Report(ProblemKind kind, string? description)
+    {
+        const string Remedy = "If the number does not fall, check that member's log, disk, processors and network, or write less.";
+        if (description is null)
+        {
+            node.View.Problems.Clear(kind);
+            return;
+        }
+
+        if (node.View.Problems.Find(kind) is null) node.Logger.LogWarning("{Problem} {Remedy}", description, Remedy);
+        node.View.Problems.Set(new(kind, description, Remedy));
+    }
+}

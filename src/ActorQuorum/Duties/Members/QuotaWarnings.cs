@@ -1,0 +1,26 @@
+using ActorQuorum.NodeState;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>Reports a problem while the store is near one of its quotas.</summary>
+internal sealed class QuotaWarnings(NodeSetup node)
+{
+    private const double WarningRatio = 0.9;
+
+    public void Update()
+    {
+        var state = node.View.State;
+        Check(ProblemKind.StoreNearMemoryQuota, state.SizeBytes, state.QuotaBytes, "memory quota", "storage.quota");
+        Check(ProblemKind.StoreNearDiskQuota, state.StoreBytes, state.DiskQuotaBytes, "disk quota", "storage.disk-quota");
+    }
+
+    private void Check(ProblemKind kind, long usedBytes, long quotaBytes, string quota, string setting)
+    {
+        if (usedBytes <= quotaBytes * WarningRatio)
+            node.View.Problems.Clear(kind);
+        else
+            node.View.Problems.Set(new(
+                kind, $"The store of {node.Name} takes {100 * usedBytes / Math.Max(1, quotaBytes)}% of its {quota}.",
+                $"Delete keys, or raise {setting} on all members."));
+    }
+}
