@@ -32,6 +32,7 @@ internal static class CommandLine
         ("elect", ElectCommand.Build),
         ("status", StatusCommand.Build),
         ("health", HealthCommand.Build),
+        ("doctor", DoctorCommand.Build),
         ("members", MembersCommand.Build),
         ("member", MemberCommand.Build),
         ("user", UserCommand.Build),

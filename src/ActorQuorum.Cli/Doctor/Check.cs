@@ -1,0 +1,21 @@
+namespace ActorQuorum.Cli.Doctor;
+
+internal sealed record Finding(string Problem, string Advice);
+
+/// <summary>The result of one check of <c>aq doctor</c>.</summary>
+internal sealed class Check(string name)
+{
+    public string Name => name;
+
+    /// <summary>What was measured. Empty if nothing could be checked.</summary>
+    public List<string> Facts { get; } = [];
+
+    public List<Finding> Findings { get; } = [];
+
+    /// <summary>The members that could not be checked, each with the reason.</summary>
+    public List<string> Unchecked { get; } = [];
+
+    public string Result => Findings.Count > 0 ? "failed" : Facts.Count > 0 ? "ok" : "skipped";
+
+    public void Fail(string problem, string advice) => Findings.Add(new(problem, advice));
+}

@@ -1,0 +1,53 @@
+using ActorQuorum.Cli.Output;
+using Spectre.Console;
+
+namespace ActorQuorum.Cli.Doctor;
+
+internal static class DoctorOutput
+{
+    public static void Print(IReadOnlyList<Check> checks, OutputFormat format)
+    {
+        if (format == OutputFormat.Json)
+        {
+            PrintJson(checks);
+            return;
+        }
+
+        if (format == OutputFormat.Table)
+        {
+            var table = Tables.Create("result", "check", "details");
+            table.Columns[^1].NoWrap = false;
+            foreach (var check in checks) table.AddRow(check.Result, check.Name, Markup.Escape(GetDetails(check)));
+            Tables.Print(table);
+        }
+        else
+        {
+            foreach (var check in checks) Console.WriteLine($"{check.Result,-8} {check.Name,-15} {GetDetails(check)}");
+        }
+
+        foreach (var check in checks)
+            foreach (var finding in check.Findings)
+                Console.WriteLine($"\n{check.Name}: {finding.Problem}\n  {finding.Advice}");
+    }
+
+    private static string GetDetails(Check check)
+    {
+        var facts = string.Join(", ", check.Facts);
+        if (check.Unchecked.Count == 0) return facts;
+        return $"{facts}{(facts.Length > 0 ? "; " : "")}not checked: {string.Join(", ", check.Unchecked)}";
+    }
+
+    private static void PrintJson(IReadOnlyList<Check> checks) => JsonOutput.Print(json => json.WriteObjects(checks, check =>
+    {
+        json.WriteString("check", check.Name);
+        json.WriteString("result", check.Result);
+        json.WriteStrings("facts", check.Facts);
+        json.WriteStrings("not_checked", check.Unchecked);
+        json.WritePropertyName("findings");
+        json.WriteObjects(check.Findings, finding =>
+        {
+            json.WriteString("problem", finding.Problem);
+            json.WriteString("advice", finding.Advice);
+        });
+    }));
+}

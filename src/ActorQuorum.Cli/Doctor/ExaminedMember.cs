@@ -1,0 +1,32 @@
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.Cli.Doctor;
+
+/// <summary>What <c>aq doctor</c> has learned about one member.</summary>
+/// <param name="Name">The member's name, or its address if the member list is unknown.</param>
+/// <param name="Address">The client address. Null if the member has none.</param>
+internal sealed record ExaminedMember(string Name, string? Address)
+{
+    /// <summary>Null if the member did not answer.</summary>
+    public StatusResponse? Status { get; init; }
+
+    /// <summary>Why there is no <see cref="Status"/>.</summary>
+    public string? Failure { get; init; }
+
+    public HealthAnswer? Readiness { get; init; }
+
+    /// <summary>The member's clock minus this machine's. The true value is within <see cref="ClockError"/> of it.</summary>
+    public TimeSpan ClockOffset { get; init; }
+
+    /// <summary>Half the round trip.</summary>
+    public TimeSpan ClockError { get; init; }
+
+    /// <summary>The commit index that the cluster had reached before any member was asked for its <see cref="Status"/>.</summary>
+    public ulong EarlierCommitIndex { get; init; }
+
+    /// <summary>Null for etcd and for releases before 0.7.0.</summary>
+    public Examination? Examination => Status?.Examination;
+
+    public string Version => Status is { ProductVersion.Length: > 0 } ? Status.ProductVersion : $"etcd {Status?.Version}";
+}

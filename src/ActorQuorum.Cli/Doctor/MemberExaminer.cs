@@ -1,0 +1,115 @@
+using System.Diagnostics;
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.Cli.Doctor;
+
+/// <summary>Finds the members of a cluster from its endpoints, and asks each of them. It changes nothing.</summary>
+/// <param name="etcd">The endpoints and the credentials.</param>
+/// <param name="timeout">The limit for each call.</param>
+internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
+{
+    /// <exception cref="CommandFailedException">The cluster needs a login.</exception>
+    public async Task<ExaminedMember[]> ExamineAllAsync()
+    {
+        var given = await Task.WhenAll(etcd.Endpoints.Select(endpoint => ContactAsync(endpoint.Address, endpoint)));
+        if (given.All(contact => contact.Status is null) && given.Any(contact => contact.Failure == EtcdClient.NoUserMessage))
+            throw new CommandFailedException(ExitCode.Failed, EtcdClient.NoUserAdvice);
+        List<Endpoint> opened = [];
+        try
+        {
+            var contacts = await ListMembersAsync(given) is { } list ? await ContactMembersAsync(list, given, opened) : given;
+            var commitIndex = contacts.Max(contact => contact.Status?.RaftIndex) ?? 0;
+            return await Task.WhenAll(contacts.Select(contact => ExamineAsync(contact, commitIndex)));
+        }
+        finally
+        {
+            foreach (var endpoint in opened) endpoint.Dispose();
+        }
+    }
+
+    private async Task<MemberListResponse?> ListMembersAsync(Contact[] given)
+    {
+        // A member without a leader may have an old list.
+        foreach (var contact in given.Where(contact => contact.Status is not null).OrderBy(contact => contact.Status!.Leader == 0))
+        {
+            try
+            {
+                return await contact.Endpoint!.CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options), timeout);
+            }
+            catch (CallFailedException)
+            {
+                // Another endpoint may answer. Otherwise, only the endpoints are checked.
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>Prefers the given endpoints, because a member's own address may not be reachable from here.</summary>
+    private async Task<Contact[]> ContactMembersAsync(MemberListResponse list, Contact[] given, List<Endpoint> opened)
+    {
+        var members = await Task.WhenAll(list.Members.OrderBy(member => member.Name, StringComparer.Ordinal).Select(FindAsync));
+        return [.. members, .. given.Where(contact => contact.Status is { } status && status.Header.ClusterId != list.Header.ClusterId)];
+
+        async Task<Contact> FindAsync(Member member)
+        {
+            var name = member.Name.Length > 0 ? member.Name : Show.Id(member.ID);
+            var address = EndpointAddress.Parse(member.ClientURLs.FirstOrDefault() ?? "");
+            var known = Array.Find(given, IsMember) ?? Array.Find(given, contact => contact.Endpoint!.Address == address);
+            if (known is null && address is null) return new(name, null, null, null);
+            if (known is null) opened.Add(etcd.Open(address!));
+            var found = known ?? await ContactAsync(name, opened[^1]);
+            return found.Status is null || IsMember(found)
+                ? found with { Name = name }
+                : new(name, found.Endpoint, null, "another node answers at this address");
+
+            bool IsMember(Contact contact) =>
+                contact.Status?.Header is { } header && header.MemberId == member.ID && header.ClusterId == list.Header.ClusterId;
+        }
+    }
+
+    private async Task<Contact> ContactAsync(string name, Endpoint endpoint)
+    {
+        try
+        {
+            return new(name, endpoint, await AskAsync(endpoint, new()), null);
+        }
+        catch (CallFailedException e)
+        {
+            return new(name, endpoint, null, e.Message);
+        }
+    }
+
+    /// <summary>The first contact has connected and logged in, so the round trip of this call is short.</summary>
+    private async Task<ExaminedMember> ExamineAsync(Contact contact, ulong commitIndex)
+    {
+        var member = new ExaminedMember(contact.Name, contact.Endpoint?.Address) { Failure = contact.Failure };
+        if (contact is not { Status: not null, Endpoint: { } endpoint }) return member;
+        try
+        {
+            var (sentAt, started) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
+            var status = await AskAsync(endpoint, new() { Examine = true });
+            var halfTrip = Stopwatch.GetElapsedTime(started) / 2;
+            return member with
+            {
+                Status = status,
+                ClockOffset = DateTimeOffset.FromUnixTimeMilliseconds(status.Examination?.ClockMs ?? 0) - (sentAt + halfTrip),
+                ClockError = halfTrip,
+                EarlierCommitIndex = commitIndex,
+                Readiness = await HealthAnswer.AskAsync(endpoint, isLive: false, timeout),
+            };
+        }
+        catch (CallFailedException e)
+        {
+            return member with { Failure = e.Message };
+        }
+    }
+
+    private Task<StatusResponse> AskAsync(Endpoint endpoint, StatusRequest request) =>
+        endpoint.CallAsync((node, options) => node.Maintenance.StatusAsync(request, options), timeout);
+
+    private sealed record Contact(string Name, Endpoint? Endpoint, StatusResponse? Status, string? Failure);
+}
