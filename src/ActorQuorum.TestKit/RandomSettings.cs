@@ -26,6 +26,7 @@ internal static class RandomSettings
     private const int MinChunkBytes = 128;
     private const int ChunkDoublings = 6;
     private const int SeedsPerValueFiles = 3;
+    private const int SeedsPerPriorities = 3;
     private const int MaxInlineBytes = 16;
     private const int MinBatchBytes = 16;
     private const int BatchDoublings = 6;
@@ -41,7 +42,7 @@ internal static class RandomSettings
     /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
     /// message would hold the whole log of such a short run. Segments are small enough that most runs need several. Some are so
     /// small that a truncation often reaches into an earlier segment. The catch-up rate is low enough to throttle followers.
-    /// In half of the seeds, write sessions expire within the run.
+    /// In half of the seeds, write sessions and idempotency keys expire within the run.
     /// </summary>
     public static Func<NodeOptions, NodeOptions> ChooseLimits(ulong seed)
     {
@@ -53,7 +54,10 @@ internal static class RandomSettings
         NodeOptions WithSegments(NodeOptions node) => node with
         {
             Log = node.Log with { SegmentSizeBytes = segmentSizeBytes },
-            Limits = node.Limits with { CatchUpRateBytes = rateBytes, WriteSessionTime = sessionTime },
+            Limits = node.Limits with
+            {
+                CatchUpRateBytes = rateBytes, WriteSessionTime = sessionTime, IdempotencyKeyTime = 2 * sessionTime,
+            },
         };
         if (random.Below(2) == 0) return WithSegments;
         var sizeBytes = 1 + (int)random.Below(MaxSmallBytes);
@@ -81,6 +85,15 @@ internal static class RandomSettings
             ChunkSizeBytes = MinChunkBytes << (int)random.Below(ChunkDoublings),
             HeldEntries = SmallBatch << (int)random.Below(HeldDoublings),
         };
+    }
+
+    /// <summary>Returns the election priority for a node's name, or null for two thirds of the seeds.</summary>
+    public static Func<string, int>? ChoosePriorities(ulong seed)
+    {
+        int[] priorities = [0, 1, 1, 5, 5, 9];
+        return new SplitMix64(seed ^ 0x9210_2177).Below(SeedsPerPriorities) == 0
+            ? name => priorities[new SplitMix64(name.Aggregate(seed, (mixed, letter) => (mixed * 31) + letter)).Below(priorities.Length)]
+            : null;
     }
 
     public static bool ChoosesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;

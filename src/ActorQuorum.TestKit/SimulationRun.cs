@@ -6,11 +6,13 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Clients;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Cluster.Invariants.Elections;
 using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Linearizability;
 using ActorQuorum.TestKit.Linearizability.Models;
 using ActorQuorum.TestKit.Programs;
+using ActorQuorum.TestKit.Readers;
 
 namespace ActorQuorum.TestKit;
 
@@ -45,6 +47,7 @@ public sealed class SimulationRun
     private readonly List<SimulatedLeaseClient> _leaseClients = [];
     private readonly List<SimulatedWatcher> _watchers = [];
     private readonly List<IWorkload> _workloads = [];
+    private readonly BestMemberLeads? _priorities;
     private int _compactions;
 
     /// <summary>Creates the cluster without running it.</summary>
@@ -60,14 +63,18 @@ public sealed class SimulationRun
         TimeSpan? checkInterval = _hasValueFiles || _allowedFaults.Contains(FaultKind.FlipBit)
             ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
             : null;
+        var priorities = options.ChoosesPriorities ? RandomSettings.ChoosePriorities(options.Seed) : null;
         Cluster = new(options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, Configure);
         Cluster.WriteTraceTo(options.Trace);
         Programs = new(Cluster, options);
         if (options.Leases) Add(new LockWorkload(Programs));
+        if (priorities is not null) _priorities = new(Cluster, priorities);
+        if (options.IdempotencyKeys) Add(new KeyedWriter(Cluster, new(options.Seed ^ 0x1DE4_9073)));
+        if (options.SlowReaders && _hasValueFiles) Cluster.SlowReads = new(Cluster, new(options.Seed ^ 0x5107_4EAD));
 
         NodeOptions Configure(NodeOptions node) => limits(node) with
         {
-            Election = node.Election with { Priority = options.Priorities?.Invoke(node.Name) ?? node.Election.Priority },
+            Election = node.Election with { Priority = (options.Priorities ?? priorities)?.Invoke(node.Name) ?? node.Election.Priority },
             Snapshot = snapshots ?? node.Snapshot,
             Compaction = _compaction ?? node.Compaction,
             Log = ChooseStorage(limits(node).Log) with { CheckInterval = checkInterval },
@@ -105,8 +112,15 @@ public sealed class SimulationRun
         }
 
         if (_options.Leases) StartLeaseClients();
+        var committed = new CommittedChanges(Cluster.Invariants.Committed, Cluster.Invariants.Writes);
+        if (Cluster.SlowReads is { } reads)
+        {
+            Add(new OldViewReader(Cluster, reads, committed));
+            if (_options.Snapshots) Add(new BackupReader(Cluster, reads));
+        }
+
         foreach (var workload in _workloads) workload.Start();
-        StartWatchers();
+        StartWatchers(committed);
         if (_options.Snapshots) EnableSnapshotFaults();
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
         var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults);
@@ -138,10 +152,9 @@ public sealed class SimulationRun
         }
     }
 
-    private void StartWatchers()
+    private void StartWatchers(CommittedChanges committed)
     {
         var random = new SplitMix64(_options.Seed ^ 0x3A7C_4E55);
-        var committed = new CommittedChanges(Cluster.Invariants.Committed, Cluster.Invariants.Writes);
         for (var number = 0; number < Watchers; number++)
         {
             _watchers.Add(new(Cluster, random, committed));
@@ -220,6 +233,7 @@ public sealed class SimulationRun
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);
+            _priorities?.Require();
             foreach (var watcher in _watchers) watcher.StartCatchingUp();
             Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", SettleSeconds);
             Cluster.RunUntilValuesAreSound(SettleSeconds);

@@ -52,6 +52,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>Whether the limits are so small that values move to files, and entries are read back from the log.</summary>
     public bool ValueFiles { get; init; }
 
+    /// <summary>The names of further internal options of the simulation that are turned on.</summary>
+    public ImmutableArray<string> Options { get; init; } = [];
+
     /// <summary>The names of the faults to inject. If empty, all faults are enabled.</summary>
     public ImmutableArray<string> Faults { get; init; } = [];
 

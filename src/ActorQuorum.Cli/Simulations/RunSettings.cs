@@ -27,6 +27,9 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         CompactsItself = true,
         Snapshots = true,
         Leases = true,
+        ChoosesPriorities = true,
+        IdempotencyKeys = true,
+        SlowReaders = true,
     };
 
     public string GetReplayCommand(ulong seed) =>

@@ -84,7 +84,7 @@ internal sealed class SimulatedWatcher
         if (watch == _watch && _node!.Actors == _actors) Read(watch);
     });
 
-    private void Read(Watch watch)
+    private void Read(Watch watch, bool mayHold = true)
     {
         _changes.Clear();
         var state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
@@ -95,8 +95,36 @@ internal sealed class SimulatedWatcher
             return;
         }
 
-        if (!CanLoad(watch))
+        if (mayHold && !_isCatchingUp && _changes.Count > 0 && _cluster.SlowReads is { } slow && slow.Random.Below(4) == 0)
+            slow.Continue(_node!, () => DeliverHeld(watch, state, slow));
+        else
+            Deliver(watch, state);
+    }
+
+    /// <summary>Like a node's watch, reads the changes again if their values have been freed. The second attempt must not fail.</summary>
+    private void DeliverHeld(Watch watch, WatchState state, SlowReads slow)
+    {
+        if (watch != _watch) return;
+        slow.Reached.SlowEvents++;
+        if (Load(watch) is { Problem: ValueProblem.Gone } failure)
         {
+            slow.Check(_node!, failure);
+            watch.Next = _changes[0].ModRevision;
+            Read(watch, mayHold: false);
+        }
+        else
+        {
+            Deliver(watch, state);
+        }
+    }
+
+    private void Deliver(Watch watch, WatchState state)
+    {
+        if (Load(watch) is { } failure)
+        {
+            if (failure.Problem != ValueProblem.Damaged) throw CreateViolation($"needs a value that has been freed");
+
+            // The watch must resume, possibly on another member.
             _reconnectAt = _cluster.Now;
             return;
         }
@@ -109,17 +137,17 @@ internal sealed class SimulatedWatcher
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
     }
 
-    /// <summary>Returns false if a value is damaged. The watch must then resume, possibly on another member.</summary>
-    private bool CanLoad(Watch watch)
+    /// <summary>Returns why a value of the changes cannot be read, or null.</summary>
+    private ValueUnavailableException? Load(Watch watch)
     {
         try
         {
             foreach (var change in _changes) _ = (change.Value, watch.GetPrevious(change)?.Value);
-            return true;
+            return null;
         }
         catch (ValueUnavailableException failure)
         {
-            return failure.Problem == ValueProblem.Damaged ? false : throw CreateViolation($"needs a value that has been freed");
+            return failure;
         }
     }
 

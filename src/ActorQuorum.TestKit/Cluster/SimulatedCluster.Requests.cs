@@ -1,11 +1,17 @@
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster;
 
 public sealed partial class SimulatedCluster
 {
     private readonly List<SimulatedRequest> _requests = [];
+
+    /// <summary>Null if every read ends at once.</summary>
+    internal SlowReads? SlowReads { get; set; }
+
+    internal ClientCounts ClientCoverage { get; } = new();
 
     /// <summary>Sends a request to set a key.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -82,9 +88,11 @@ public sealed partial class SimulatedCluster
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0)
         {
             IsWrite = kind == RequestKind.Command,
+            SlowReads = SlowReads,
+            Submit = reply => node.Actors!.Submit(new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), reply)),
         };
         _requests.Add(request);
-        if (node.IsRunning) node.Actors!.Submit(new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), request.ReplyTo));
+        if (node.IsRunning) request.Submit(request.ReplyTo);
         return request;
     }
 }

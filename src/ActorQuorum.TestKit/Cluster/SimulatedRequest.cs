@@ -9,6 +9,9 @@ namespace ActorQuorum.TestKit.Cluster;
 /// <summary>A request from a simulated client. It completes while the cluster runs.</summary>
 public sealed class SimulatedRequest
 {
+    /// <summary>A request waits at most a second for the disk. Longer waits would cost a lock's holder its lease too often.</summary>
+    private const int RequestDoublings = 11;
+
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly SimulatedNode _node;
     private readonly NodeActors? _receiver;
@@ -26,6 +29,11 @@ public sealed class SimulatedRequest
     }
 
     internal bool IsWrite { get; init; }
+
+    internal SlowReads? SlowReads { get; init; }
+
+    /// <summary>Sends the request to its node.</summary>
+    internal Action<IReplyTo> Submit { get; init; } = static _ => { };
 
     internal Action? Completed { get; set; }
 
@@ -73,6 +81,33 @@ public sealed class SimulatedRequest
         Completed?.Invoke();
     }
 
+    /// <summary>Takes the steps of a real node: the cache, then the disk, and a newer view if a value has been freed meanwhile.</summary>
+    private void Read(KeyValueView view, bool mayWait)
+    {
+        CommandResult result;
+        try
+        {
+            using var reads = DiskReads.Forbid(!mayWait);
+            result = view.Query(_payload);
+        }
+        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Damaged)
+        {
+            // A real node waits for the value on another thread, until the request times out.
+            Fail(QuorumError.TimedOut, failure.Message);
+            return;
+        }
+        catch (ValueUnavailableException failure) when (SlowReads is { } slow)
+        {
+            slow.Check(_node, failure);
+            slow.Reached.SlowRequests++;
+            if (mayWait) Submit(ReplyTo);
+            else slow.Continue(_node, () => Read(view, mayWait: true), FailIfDisconnected, RequestDoublings);
+            return;
+        }
+
+        Answer(result);
+    }
+
     private void Fail(QuorumError error, string message)
     {
         if (Error is not null) return;
@@ -85,18 +120,7 @@ public sealed class SimulatedRequest
     {
         public void Answer(CommandResult result) => request.Answer(result);
 
-        public void AnswerFrom(KeyValueView view)
-        {
-            try
-            {
-                request.Answer(view.Query(request._payload));
-            }
-            catch (ValueUnavailableException damage) when (damage.Problem == ValueProblem.Damaged)
-            {
-                // A real node waits for the value on another thread, until the request times out.
-                request.Fail(QuorumError.TimedOut, damage.Message);
-            }
-        }
+        public void AnswerFrom(KeyValueView view) => request.Read(view, mayWait: request.SlowReads is null);
 
         public void Fail(QuorumError error, string message) => request.Fail(error, message);
     }

@@ -22,6 +22,8 @@ internal sealed class FileSharing
         return _handles[^1];
     }
 
+    public bool IsOpen(string path) => _handles.Exists(handle => handle.Path == path);
+
     public void Close(Handle handle) => _handles.Remove(handle);
 
     public void Clear() => _handles.Clear();

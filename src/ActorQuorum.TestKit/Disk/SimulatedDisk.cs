@@ -61,6 +61,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public bool HasUnflushedBytes(string directory) =>
         _names.Any(name => name.Value.HasUnflushedBytes && Path.GetDirectoryName(name.Key) == directory);
 
+    public bool IsOpen(string path) => _sharing.IsOpen(path);
+
     public byte[] Bytes(string path) => _names[path].Live.ToArray();
 
     /// <summary>Simulates a crash: invalidates open files, releases locks and cancels pending faults.</summary>

@@ -50,6 +50,15 @@ public sealed record SimulationOptions
     /// <summary>Returns a node's election priority, given its name. Null gives all nodes the default.</summary>
     internal Func<string, int>? Priorities { get; init; }
 
+    /// <summary>Whether a third of the seeds give the nodes random election priorities.</summary>
+    internal bool ChoosesPriorities { get; init; }
+
+    /// <summary>Whether a client repeats writes with idempotency keys.</summary>
+    internal bool IdempotencyKeys { get; init; }
+
+    /// <summary>Whether reads, watches, hashes and backups take time in the runs with value files.</summary>
+    internal bool SlowReaders { get; init; }
+
     /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
 

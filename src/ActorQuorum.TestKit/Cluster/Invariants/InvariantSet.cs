@@ -21,6 +21,7 @@ internal sealed class InvariantSet
     private readonly List<ClusterInvariant> _all;
     private readonly RequestNumbersAreNotReused _requestNumbers = new();
     private readonly OnlyFaultsDamageValues _values;
+    private readonly ReadFilesStay _readFiles = new();
 
     /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
     private readonly List<ClusterInvariant> _perStep;
@@ -51,7 +52,7 @@ internal sealed class InvariantSet
             Snapshots = new(Committed, Coverage), new OneChangeInFlight(Coverage), new LatestConfigurationIsUsed(),
             new ConfigurationsOverlap(Committed, Coverage), new LostDiskStartsEmpty(),
             Leases = new(Committed, simulation, Coverage),
-            Features = new(nodes, Committed, Coverage), _requestNumbers, _values = new(Coverage.Values),
+            Features = new(nodes, Committed, Coverage), _requestNumbers, _values = new(Coverage.Values), _readFiles,
             .. _perStep,
         ];
     }
@@ -87,6 +88,7 @@ internal sealed class InvariantSet
         if (!node.IsRunning) return;
         Snapshots.CheckNewSnapshot(node);
         _values.Check(node);
+        _readFiles.Check(node);
         var before = _lastViews.GetValueOrDefault(node.Number);
         var now = CoreView.Of(node.Core);
         if (now == before) return;

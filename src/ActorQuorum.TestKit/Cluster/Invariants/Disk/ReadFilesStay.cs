@@ -1,0 +1,48 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
+
+/// <summary>
+/// While a transfer or a backup has a snapshot open, the node neither deletes nor changes it, and keeps the value files that it refers
+/// to. A transfer that loses a file would otherwise just begin again, and nothing would show the bug.
+/// </summary>
+internal sealed class ReadFilesStay : ClusterInvariant
+{
+    private readonly Dictionary<int, Watched> _nodes = [];
+
+    public void Check(SimulatedNode node)
+    {
+        if (!_nodes.TryGetValue(node.Number, out var watched)) _nodes[node.Number] = watched = new();
+        if (node.Snapshot is { } newest) watched.Snapshots[newest.Path] = newest;
+        if (watched.DiskSteps == node.Disk.Steps) return;
+        watched.DiskSteps = node.Disk.Steps;
+        foreach (var snapshot in watched.Snapshots.Values)
+        {
+            if (node.Disk.IsOpen(snapshot.Path)) Check(node, snapshot);
+            else if (snapshot.Path != node.Snapshot?.Path) watched.Snapshots.Remove(snapshot.Path);
+        }
+    }
+
+    public override void Crashed(SimulatedNode node) => _nodes.Remove(node.Number);
+
+    private void Check(SimulatedNode node, SnapshotFile snapshot)
+    {
+        if (!node.Disk.FilesUnder(Path.GetDirectoryName(snapshot.Path)!).Contains((snapshot.Path, (int)snapshot.SizeBytes)))
+            Require(false, $"{node.Name} has deleted or changed {snapshot.Path} while it is being read");
+        if (snapshot.References is not { } references || node.Values.Store is not { } store) return;
+        var existing = node.Disk.FilesUnder(node.ValueDirectory).Select(file => file.Path).ToHashSet();
+        foreach (var number in references.Files)
+        {
+            if (!existing.Contains(store.Files.GetPath(number)) && !node.Values.WasDamagedAt(ValueFiles.ToLocation(number, 0)))
+                Require(false, $"{node.Name} has deleted {store.Files.GetPath(number)} while {snapshot.Path} is being read");
+        }
+    }
+
+    private sealed class Watched
+    {
+        public Dictionary<string, SnapshotFile> Snapshots { get; } = [];
+
+        public int DiskSteps { get; set; }
+    }
+}

@@ -1,0 +1,91 @@
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>
+/// Sends each write several times with one idempotency key, to random nodes and whatever the earlier answers were. Some attempts use the
+/// key for another value. While the key must be known, all successful attempts have the same value and the same revision.
+/// </summary>
+internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) : IWorkload
+{
+    private const string Guarantee = "KeyedWritesHappenOnce";
+
+    /// <summary>No other client or watcher uses this key of the store.</summary>
+    private const string StoreKey = "idempotent";
+    private const int Attempts = 4;
+    private const int DelayDoublings = 14;
+
+    /// <summary>The part of a key's lifetime that is certain, because clocks drift.</summary>
+    private const double CertainShare = 0.9;
+
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(500);
+
+    private int _writes;
+    private int _pending;
+    private bool _isStopped;
+
+    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    {
+        if (_isStopped) return;
+        var write = new Write($"write {++_writes}", cluster.Now);
+        for (var attempt = 0; attempt < Attempts; attempt++)
+        {
+            var delay = random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings)));
+            cluster.Simulation.After(delay, () => Send(write));
+        }
+
+        Start();
+    });
+
+    public void Finish(double withinSeconds)
+    {
+        _isStopped = true;
+        cluster.RunUntil(() => _pending == 0, "every write with a key has ended", withinSeconds);
+    }
+
+    private void Send(Write write)
+    {
+        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+        if (_isStopped || !node.IsRunning) return;
+        var value = random.Below(Attempts) == 0 ? "other" : "usual";
+        var command = WriteEnvelope.AddKey(StoredText.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
+        var knownUntil = write.BeganAt + (node.Actors!.Setup.Options.Limits.IdempotencyKeyTime * CertainShare);
+
+        // A repeated write gets its first answer, which is not fresh.
+        var request = cluster.Send(node, RequestKind.Command, Consistency.Serializable, command);
+        _pending++;
+        request.Completed = () =>
+        {
+            _pending--;
+            if (request.Result is { } result && cluster.Now < knownUntil) Check(write, value, result, node);
+        };
+    }
+
+    private void Check(Write write, string value, CommandResult result, SimulatedNode node)
+    {
+        var isRefused = result.Error == Refusal.IdempotencyKeyReused.Error;
+        if (!result.IsSuccess && !isRefused) return;
+        if (isRefused) write.Refused.Add(value);
+        else if (write.First is null) write.First = (value, result.Revision);
+        else cluster.ClientCoverage.RepeatedKeys++;
+        if (write.First is not { } first) return;
+        if (write.Refused.Contains(first.Value) || (result.IsSuccess && (value, result.Revision) != first))
+        {
+            throw new GuaranteeViolationException(Guarantee, FormattableString.Invariant(
+                $"'{write.Key}' has put {first}, but {node.Name} answers its attempt with {(value, result.Revision)} {result.Error}"));
+        }
+    }
+
+    private sealed record Write(string Key, TimeSpan BeganAt)
+    {
+        public (string Value, long Revision)? First { get; set; }
+
+        /// <summary>The values that were refused, because the key belongs to another request.</summary>
+        public HashSet<string> Refused { get; } = [];
+    }
+}

@@ -1,0 +1,92 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Programs;
+
+namespace ActorQuorum.TestKit.Readers;
+
+/// <summary>Saves backups of random nodes, slowly and in pieces. Each must hold the state that the log gives for its index.</summary>
+internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : IWorkload
+{
+    private const string Guarantee = "BackupsAreComplete";
+    private const string FileName = "backups/backup.snap";
+    private const int Pieces = 8;
+    private const int DelayDoublings = 12;
+
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(3);
+
+    private int _reading;
+    private bool _isStopped;
+
+    public void Start() => cluster.Simulation.After(slow.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    {
+        if (_isStopped) return;
+        var node = cluster.Nodes[(int)slow.Random.Below(cluster.Nodes.Count)];
+        if (node.IsRunning) node.Actors!.Export(new(export => Begin(node, export), static (_, _) => { }));
+        Start();
+    });
+
+    public void Finish(double withinSeconds)
+    {
+        _isStopped = true;
+        cluster.RunUntil(() => _reading == 0, "every backup has ended", withinSeconds);
+    }
+
+    private static string ComputeDigest(byte[] backup)
+    {
+        var disk = SimulatedDisk.Restore(seed: 0, new Dictionary<string, byte[]> { [FileName] = backup });
+        var store = new KeyValueStore();
+        using var reader = new SnapshotReader(disk.OpenRead(FileName), FileName, withHash: true);
+        var restore = store.BeginRestore();
+        SnapshotFile.ReadState(reader, restore, null, []);
+        restore.Install();
+        DamagedValue.Repair(store);
+        return ContentDigest.Compute(store.View);
+    }
+
+    private void Begin(SimulatedNode node, SnapshotExport export)
+    {
+        var (backup, offset) = (new byte[export.SizeBytes], 0);
+        _reading++;
+        Wait();
+
+        void Wait() => slow.Continue(node, ReadPiece, () => _reading--, _isStopped ? 1 : DelayDoublings);
+
+        void ReadPiece()
+        {
+            try
+            {
+                var length = Math.Min((backup.Length / Pieces) + 1, backup.Length - offset);
+                if (export.Read(offset, backup.AsSpan(offset, length)) != length) throw Violation(node, "is shorter than it was at first");
+                if ((offset += length) < backup.Length)
+                {
+                    Wait();
+                    return;
+                }
+
+                Check(node, export, backup);
+            }
+            catch (QuorumException failure)
+            {
+                var hasReason = failure.Error == QuorumError.NoSpace || (failure.Error == QuorumError.Refused && node.Values.WasDamaged);
+                if (!hasReason) throw Violation(node, $"fails although the node is running: {failure.InnerException?.Message}");
+            }
+
+            export.Dispose();
+            _reading--;
+        }
+    }
+
+    private void Check(SimulatedNode node, SnapshotExport export, byte[] backup)
+    {
+        if (ComputeDigest(backup) != cluster.Invariants.Snapshots.DigestAt(node, export.Head.Index))
+            throw Violation(node, "has another state than the log");
+        slow.Reached.Backups++;
+        if (node.SnapshotIndex > export.Head.Index) slow.Reached.SupersededBackups++;
+    }
+
+    private static GuaranteeViolationException Violation(SimulatedNode node, string problem) =>
+        new(Guarantee, $"a backup of {node.Name} {problem}");
+}

@@ -1,0 +1,108 @@
+using System.Security.Cryptography;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Programs;
+using Google.Protobuf;
+
+namespace ActorQuorum.TestKit.Readers;
+
+/// <summary>
+/// Takes the published view of a node, and reads it later: as a range at a past revision, or key by key as <c>HashKV</c> does. The result
+/// must be right, unless the reader is told that it has been compacted.
+/// </summary>
+internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, CommittedChanges committed) : IWorkload
+{
+    private const string Guarantee = "OldViewsStayTrue";
+    private const int MaxRevisionsBack = 30;
+
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>The keys of the clients. Faults change other keys in memory.</summary>
+    private static readonly KeyInterval s_keys = new("k"u8.ToArray(), "l"u8.ToArray());
+
+    private bool _isStopped;
+
+    public void Start() => cluster.Simulation.After(slow.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    {
+        if (_isStopped) return;
+        var node = cluster.Nodes[(int)slow.Random.Below(cluster.Nodes.Count)];
+        if (node.IsRunning && node.Actors!.View.State.View is var view)
+        {
+            if (slow.Random.Below(3) == 0) Try(node, () => BeginHash(node, view));
+            else Later(node, () => ReadRange(node, view));
+        }
+
+        Start();
+    });
+
+    public void Finish(double withinSeconds) => _isStopped = true;
+
+    private static byte[] Hash(KeyValueView view, IndexSlot slot)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        ContentDigest.Add(hash, slot, view.Compacted, view.Revision);
+        return hash.GetHashAndReset();
+    }
+
+    private void Later(SimulatedNode node, Action read) => slow.Continue(node, () => Try(node, read));
+
+    private void Try(SimulatedNode node, Action read)
+    {
+        try
+        {
+            if (!_isStopped) read();
+        }
+        catch (ValueUnavailableException failure)
+        {
+            slow.Check(node, failure);
+        }
+    }
+
+    private void ReadRange(SimulatedNode node, KeyValueView view)
+    {
+        var revision = Math.Max(1, view.Revision - (slow.Random.Below(2) * slow.Random.Below(MaxRevisionsBack)));
+        var request = new RangeRequest
+        {
+            Key = ByteString.CopyFrom(s_keys.Start.Span), RangeEnd = ByteString.CopyFrom(s_keys.RangeEnd.Span), Revision = revision,
+        };
+        if (view.Query(Command.Encode(CommandKind.Range, request)) is not { IsSuccess: true } result) return;
+        var pairs = RangeResponse.Parser.ParseFrom(result.Payload.Span).Kvs;
+        var actual = string.Join(' ', pairs.Select(pair => $"{pair.Key.ToStringUtf8()}={pair.Value.ToStringUtf8()}"));
+        var expected = string.Join(
+            ' ',
+            committed.All.TakeWhile(change => change.Revision <= revision).GroupBy(change => change.Key, (_, changes) => changes.Last())
+                .Where(change => change.Value is not null && s_keys.Contains(Encoding.UTF8.GetBytes(change.Key)))
+                .OrderBy(change => change.Key, StringComparer.Ordinal).Select(change => $"{change.Key}={change.Value}"));
+        if (actual != expected)
+        {
+            throw new GuaranteeViolationException(Guarantee, FormattableString.Invariant(
+                $"{node.Name} reads '{actual}' at revision {revision}, but the log gives '{expected}'"));
+        }
+
+        slow.Reached.OldRanges++;
+    }
+
+    private void BeginHash(SimulatedNode node, KeyValueView view)
+    {
+        var expected = new Queue<(IndexSlot Slot, byte[] Hash)>();
+        foreach (var slot in view.Index.Scan(s_keys)) expected.Enqueue((slot, Hash(view, slot)));
+        Later(node, HashNext);
+
+        void HashNext()
+        {
+            if (!expected.TryDequeue(out var next)) return;
+
+            // After a compaction, the node discards its hash and begins again.
+            if (!Hash(view, next.Slot).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
+                throw new GuaranteeViolationException(Guarantee, $"the hash of a view of {node.Name} has changed without a compaction");
+            if (!view.WasCompactedSince) slow.Reached.OldHashes++;
+            Later(node, HashNext);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using System.Collections.Immutable;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Mutants.Tests;
+
+/// <summary>Bugs that delete or alter a file while something still reads it, or mislead its reader.</summary>
+public sealed class ReaderBugs(ITestOutputHelper output) : KnownBugs(output)
+{
+    private const string Node = "src/ActorQuorum/";
+    private const string Files = Node + "Durability/Snapshots/SnapshotFiles.cs";
+    private const string View = Node + "StateMachine/KeyValueView.cs";
+    private const string Values = Node + "Durability/Values/ValueFiles.cs";
+
+    private static readonly ImmutableArray<Mutant> All =
+    [
+        Bug("snapshot deleted while it is being read", new Edit(Files, "|| _readers.ContainsKey(path)", "")),
+        Bug("value file deleted while a backup reads an older snapshot",
+            new Edit(Files, "_known.Values.Any(snapshot => snapshot.References", "new[] { _newest }.Any(snapshot => snapshot?.References")),
+        Bug("transfer does not protect its snapshot",
+            new Edit(Node + "Actors/Snapshots/SnapshotSender.cs",
+                "disk.Snapshots.Open(snapshot), context.Now);",
+                "disk.Snapshots.Open(snapshot), context.Now); disk.Snapshots.Release(snapshot);"))
+            with { Faults = ["Crash", "Partition"], Options = [] },
+        Bug("number of a deleted value file used again while an old view refers to it",
+            new Edit(Values, "checked(++_lastNumber)", "Enumerable.Range(1, ++_lastNumber).First(free => !_files.ContainsKey(free))")),
+        Bug("freed value reported as damaged to a slow reader",
+            new Edit(Values, "out var file)) return ValueProblem.Gone;", "out var file)) return ValueProblem.Damaged;")),
+        Bug("old view reads a revision that was compacted meanwhile",
+            new Edit(View, "if (readRevision < compacted.Value ||", "if (readRevision < Compacted ||"),
+            new Edit(View, "return readRevision < compacted.Value ?", "return readRevision < Compacted ?")),
+        Bug("hash does not notice a compaction",
+            new Edit(View, "compacted.Value != Compacted;", "compacted.Value < Compacted;")),
+        Bug("donor does not read its value files",
+            new Edit(Node + "Actors/Snapshots/ValueDonor.cs",
+                "found.Newest.ModRevision != wanted.Revision",
+                "found.Newest.ModRevision != wanted.Revision || found.Newest.Reference is not null"))
+            with { Faults = ["DamageValues"] },
+    ];
+
+    public static TheoryData<string> Names => GetNames(All);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
+
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) => new(name, edits)
+    {
+        Nodes = 3, Seconds = 10, Faults = ["Delay"], ValueFiles = true, Compacts = true, Snapshots = true, Options = ["SlowReaders"],
+    };
+}
