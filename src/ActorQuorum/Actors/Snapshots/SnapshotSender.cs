@@ -305,10 +305,13 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
     private void End(OutgoingTransfer transfer)
     {
         _transfers.Remove(transfer.To);
-        // Close the file on the disk thread, because a read may still be in progress there.
-        disk.Run(transfer.File.Dispose);
-        disk.Snapshots.Release(transfer.Snapshot);
+
+        // A read may still be in progress on the disk thread. Until the file is closed there, no job may delete or replace it.
+        disk.Run(transfer.File.Dispose, () =>
+        {
+            disk.Snapshots.Release(transfer.Snapshot);
+            disk.CleanUp();
+        });
         BeginQueued();
-        disk.CleanUp();
     }
 }
