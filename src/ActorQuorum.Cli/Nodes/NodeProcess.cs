@@ -19,9 +19,11 @@ internal sealed class NodeProcess : IAsyncDisposable
     private readonly EtcdServer _server;
     private readonly ILogger _logger;
     private readonly IdleMemory _idleMemory = new();
+    private readonly IDisposable? _collections;
 
-    private NodeProcess(QuorumNode node, EtcdServer server, ILogger logger)
+    private NodeProcess(QuorumNode node, EtcdServer server, ILogger logger, TimeSpan electionTimeout)
     {
+        _collections = BackgroundCollections.Start(electionTimeout);
         _node = node;
         _server = server;
         _logger = logger;
@@ -40,7 +42,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         try
         {
             var server = await EtcdServer.StartAsync(node, options, loggers, cancellationToken);
-            return new NodeProcess(node, server, loggers.CreateLogger<NodeProcess>());
+            return new NodeProcess(node, server, loggers.CreateLogger<NodeProcess>(), options.Election.Timeout);
         }
         catch
         {
@@ -100,6 +102,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _idleMemory.Dispose();
+        _collections?.Dispose();
         await _server.DisposeAsync();
         await _node.DisposeAsync();
     }
