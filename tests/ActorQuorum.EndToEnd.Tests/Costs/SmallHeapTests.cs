@@ -22,7 +22,7 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
     private readonly ConcurrentDictionary<string, int> _outcomes = [];
     private long _revision;
 
-    private RealCluster Cluster { get; } = new(2, RealCluster.SteadyLeader + "actorquorum.limits.request-timeout = 2m");
+    private RealCluster Cluster { get; } = new(2, RealCluster.SteadyLeader + "actorquorum.limits.request-timeout = 20s");
 
     public Task InitializeAsync()
     {
@@ -130,6 +130,7 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
             outcome.ShouldMatch("^(etcdserver|actorquorum): (?!internal error)", $"{name} on {node.Name}\n{Cluster.Describe()}");
         }
 
+        Cluster.Nodes.ShouldAllBe(each => !each.Process!.HasPrinted("is stopping"), $"{name} on {node.Name}\n{Cluster.Describe()}");
         _outcomes.AddOrUpdate(outcome, 1, (_, count) => count + 1);
     }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Runtime.InteropServices;
 using ActorQuorum.Platform.Files;
 
@@ -75,6 +76,23 @@ internal abstract class StoredValue
         var holder = Holder;
         if (holder is ValueSource source) source.Read(this, into, keeps: true);
         else ((byte[])holder).CopyTo(into);
+    }
+
+    /// <summary>Compares the bytes, and leaves no garbage.</summary>
+    /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
+    public int CompareTo(ReadOnlySpan<byte> other)
+    {
+        if (Holder is byte[] bytes) return bytes.AsSpan().SequenceCompareTo(other);
+        var buffer = ArrayPool<byte>.Shared.Rent(ValueLength);
+        try
+        {
+            CopyTo(buffer.AsSpan(0, ValueLength));
+            return buffer.AsSpan(0, ValueLength).SequenceCompareTo(other);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
     }
 
     /// <summary>Points to a copy that has been written. The bytes in memory become garbage.</summary>

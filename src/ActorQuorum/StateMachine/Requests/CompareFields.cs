@@ -127,7 +127,7 @@ internal struct CompareFields : IWireFields
         CompareTarget.Version => version.Version.CompareTo(Number),
         CompareTarget.Create => version.CreateRevision.CompareTo(Number),
         CompareTarget.Mod => version.ModRevision.CompareTo(Number),
-        CompareTarget.Value => version.Value.Span.SequenceCompareTo(Value),
+        CompareTarget.Value => version.CompareTo(Value),
         CompareTarget.Lease => version.Lease.CompareTo(Number),
         _ => 0,
     });

@@ -61,11 +61,12 @@ internal static class VersionSort
     {
         var longest = 0;
         foreach (var version in versions) longest = Math.Max(longest, version.ValueLength);
-        var buffer = ArrayPool<byte>.Shared.Rent(longest);
+        var middle = versions.Length / 2;
+        var (buffer, pivotBuffer) = (ArrayPool<byte>.Shared.Rent(longest), ArrayPool<byte>.Shared.Rent(versions[middle].ValueLength));
         try
         {
-            var middle = versions.Length / 2;
-            var pivot = versions[middle].Value.Span;
+            var pivot = pivotBuffer.AsSpan(0, versions[middle].ValueLength);
+            versions[middle].CopyTo(pivot);
             for (var i = 0; i < versions.Length; i++)
             {
                 var value = buffer.AsSpan(0, versions[i].ValueLength);
@@ -77,6 +78,7 @@ internal static class VersionSort
         finally
         {
             ArrayPool<byte>.Shared.Return(buffer);
+            ArrayPool<byte>.Shared.Return(pivotBuffer);
         }
     }
 
