@@ -64,6 +64,8 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public string? Starting { get; set; }
 
+    public IReadOnlyList<MemberProblem> Problems { get; set; } = [];
+
     public ActorQuorum.Etcd.Examination Examine() => new();
 
     public bool IsReplayingAuth => IsLocked || HasOutdatedUsers;
@@ -103,7 +105,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
                     AppliedIndex = _index,
                     Revision = _store.View.Revision,
                     LogSizeBytes = 12_345, StateSizeBytes = 12_345,
-                    CanVote = CanVote, Trouble = Trouble,
+                    CanVote = CanVote, Trouble = Trouble, Problems = Problems,
                 };
             }
         }

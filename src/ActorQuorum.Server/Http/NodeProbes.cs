@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
+using ActorQuorum.Node;
 using ActorQuorum.NodeState;
 using ActorQuorum.Server.Errors;
 using Microsoft.Extensions.Primitives;
@@ -78,6 +79,8 @@ internal sealed class NodeProbes(IQuorumNode node, CallDrain drain)
     /// <summary>Reads a key as a test. Returns the error, or null.</summary>
     private async Task<string?> ReadAsync(Consistency consistency, CancellationToken cancellationToken)
     {
+        // A slow entry can delay even a serializable read, and a restart would only begin the replay again.
+        if (consistency == Consistency.Serializable && IServedNode.Of(node)?.Starting is not null) return null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(s_readTimeout);
         try

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Configuration;
@@ -36,7 +35,8 @@ internal static class NodeExamination
         try
         {
             if (node.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(node.Options.DataDirectory);
-            if (OperatingSystem.IsLinux()) CountOpenFiles(result);
+            if (DescriptorAccount.Process is { IsLimited: true } descriptors)
+                (result.OpenFiles, result.MaxOpenFiles) = (descriptors.Count(), descriptors.Limit);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -44,17 +44,6 @@ internal static class NodeExamination
         }
 
         return result;
-    }
-
-    private static void CountOpenFiles(Examination result)
-    {
-        result.OpenFiles = Directory.EnumerateFileSystemEntries("/proc/self/fd").Count();
-        foreach (var line in File.ReadLines("/proc/self/limits"))
-        {
-            if (line.Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["Max", "open", "files", var soft, ..]
-                && long.TryParse(soft, CultureInfo.InvariantCulture, out var limit))
-                result.MaxOpenFiles = limit;
-        }
     }
 
     /// <summary>Reads the files, because a node reloads them when they change, and needs them at its next start.</summary>

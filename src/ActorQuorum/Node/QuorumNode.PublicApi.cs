@@ -44,6 +44,7 @@ public sealed partial class QuorumNode
     }
 
     /// <summary>Starts a node, which opens its data directory, listens for peers and participates in the cluster.</summary>
+    /// <remarks>If the node has a long log, this waits for its replay, unless there are too few members to elect a leader.</remarks>
     /// <param name="options">The node's settings.</param>
     /// <param name="configure">An optional callback that registers processors.</param>
     /// <param name="loggers">The logger factory, or null.</param>

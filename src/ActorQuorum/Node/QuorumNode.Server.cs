@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
+using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
@@ -11,6 +12,8 @@ namespace ActorQuorum;
 /// <content>Capabilities used only by the client-facing server.</content>
 public sealed partial class QuorumNode : IServedNode
 {
+    internal NodeProblems Problems => _instance.Actors.View.Problems;
+
     AuthState IServedNode.Auth => _instance.Auth;
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;

@@ -133,10 +133,19 @@ public sealed class ClusterObserverTests
         });
         var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), full], new([], [new(AlarmType.Nospace, 2)])), _now);
 
-        overview.Notices.Select(notice => notice.Problem)
-            .ShouldBe(["n2 has no space left. Writes are refused.", $"The store of n2 has nearly reached its {quota}."]);
-        overview.Notices.ShouldAllBe(notice => notice.Remedy.Contains(setting, StringComparison.Ordinal));
+        overview.Notices.Single().Problem.ShouldBe("n2 has no space left. Writes are refused.");
+        overview.Notices.Single().Remedy.ShouldStartWith($"Its {quota} is full: delete keys, or raise {setting}.");
         (overview.Members[1].StateSizeBytes, overview.Members[1].StoreSizeBytes).ShouldBe((memoryBytes, memoryBytes + valueBytes));
+    }
+
+    [Theory]
+    [InlineData("lost-values", "Working, but needs attention")]
+    [InlineData("starting", "Starting")]
+    public void The_problems_of_a_member_are_listed_with_their_remedies(string kind, string headline)
+    {
+        var overview = Observe(Leader, Up(1, summary => summary with { Problems = [new(default, kind, "Bad.", "Act.")] }), Up(2), Up(3));
+        (overview.Health, overview.Headline).ShouldBe((Health.Impaired, headline));
+        overview.Notices.ShouldBe([new Notice { Severity = Health.Impaired, Problem = "Bad.", Remedy = "Act." }]);
     }
 
     [Fact]

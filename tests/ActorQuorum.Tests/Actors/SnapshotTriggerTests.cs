@@ -42,6 +42,28 @@ public sealed class SnapshotTriggerTests
         CountSnapshots().ShouldBe(2);
     }
 
+    [Theory]
+    [InlineData(true, 100, 100)]
+    [InlineData(true, 60, 60)]
+    [InlineData(false, 100, 10)]
+    public void A_snapshot_waits_for_the_end_of_a_replay_unless_the_disk_is_nearly_full(bool hasRoom, long lastIndex, long expected)
+    {
+        var node = TestSetup.CreateRestarted(new RecordedPeers(), 100, TestSetup.Options with { Snapshot = new() { Entries = 10 } });
+        node.View.DiskSpace = hasRoom ? DiskSpace.Enough : DiskSpace.Low;
+        node.View.State = node.View.State with { SizeBytes = 1 << 20 };
+        node.View.Core = node.View.Core with { LastIndex = lastIndex };
+        var trigger = new SnapshotTrigger(_rig.Context, node);
+
+        for (var index = 1; index <= lastIndex; index++)
+        {
+            trigger.Add(new(index, 1, EntryKind.Command, new byte[1]));
+            trigger.TakeIfDue();
+        }
+
+        _rig.Advance(TimeSpan.Zero);
+        _rig.Snapshots.OfType<TakeSnapshot>().Single().Metadata.Index.ShouldBe(expected);
+    }
+
     private void Apply(int entries, int puts)
     {
         var command = Command.Encode(CommandKind.Txn, Txns.Do([.. Enumerable.Range(100, puts).Select(key => Txns.Put($"{key}"))]));

@@ -1,3 +1,5 @@
+using ActorQuorum.GenericHost;
+using ActorQuorum.NodeState;
 using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -39,6 +41,20 @@ public sealed class HealthCheckTests
         reportWithoutQuorum.Entries.Select(entry => entry.Value.Status).ShouldBe([HealthStatus.Unhealthy, HealthStatus.Unhealthy]);
         reportWithoutQuorum.Entries["actorquorum"].Description.ShouldBe("No leader has confirmed the state of this node within 1 s.");
         foreach (var provider in providers) await provider.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_problem_degrades_a_node_but_leaves_it_in_service()
+    {
+        await using var node = await QuorumNode.StartLocalAsync();
+        node.Problems.Set(new(ProblemKind.LostValues, "A value is lost.", "Restore it."));
+
+        HealthCheckResult result = default;
+        await Eventually.ShouldBeAsync(
+            async () => (result = await NodeHealth.CheckReadyAsync(node, HealthStatus.Unhealthy, default)).Status != HealthStatus.Unhealthy,
+            "the node reads within a second");
+
+        (result.Status, result.Description).ShouldBe((HealthStatus.Degraded, "A value is lost. Restore it."));
     }
 
     private static Task<HealthReport> CheckAsync(IServiceProvider provider) =>

@@ -106,6 +106,7 @@ internal static class MessageGenerators
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
             Elections = [.. elections.Take(NodeSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),
+            Problems = canVote ? [] : [new(MemberId.None, "kind", version, "Löschen.") { IsWarning = free is null }],
         };
 
     private static Gen<ElectionRecord> Elections =>

@@ -29,7 +29,8 @@ internal static class MessageText
         ValueReply m => $"{m.Number} has {string.Join(' ', m.Pieces.Select(p => $"{Convert.ToHexString(p.Bytes.Span)}/{p.IsCompacted}"))}",
         ProcessorsReply m => $"{m with { Names = [] }} {string.Join(' ', m.Names)}",
         SummaryReply(var number, var s) =>
-            $"{number} {s with { WriteDurations = [], FlushDurations = [], Elections = [] }} {string.Join(' ', s.WriteDurations)} "
+            $"{number} {s with { WriteDurations = [], FlushDurations = [], Elections = [], Problems = [] }} "
+            + $"{string.Join(' ', s.Problems.Select(each => (each.Kind, each, each.IsWarning)))} {string.Join(' ', s.WriteDurations)} "
             + $"{string.Join(' ', s.FlushDurations)} {string.Join(' ', s.Elections)}",
         Ballot(var voting) => Format(voting),
         _ => message.ToString(),

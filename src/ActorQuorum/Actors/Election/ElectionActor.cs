@@ -122,7 +122,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);
         _troubles.Check(core, _context.Now);
-        _lag.Check(core, _context.Now);
+        _lag.Check(core.CommitIndex, core.Followers, _context.Now);
     }
 
     private CoreStatus Publish(Effects effects)

@@ -23,30 +23,30 @@ internal sealed class LagWatch(NodeSetup node)
     private Dictionary<MemberId, TimeSpan> _notBehindAt = [];
     private TimeSpan _nextAt;
 
-    public void Check(RaftCore core, TimeSpan now)
+    public void Check(long commitIndex, IReadOnlyList<Progress> followers, TimeSpan now)
     {
         if (now < _nextAt) return;
         _nextAt = now + s_period;
-        _committed.Follow(core.CommitIndex, now);
+        _committed.Follow(commitIndex, now);
         var applied = node.View.State.AppliedIndex;
         Report(ProblemKind.ApplyingBehind, applied >= _committed.Value || node.View.Problems.Find(ProblemKind.Starting) is not null
             ? null
-            : $"{node.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {core.CommitIndex - applied} entries.");
-        Report(ProblemKind.FollowersBehind, FindBehind(core, now) is [_, ..] behind
+            : $"{node.Name} is more than {MaxLag.TotalSeconds} s behind: it has not applied {commitIndex - applied} entries.");
+        Report(ProblemKind.FollowersBehind, FindBehind(commitIndex, followers, now) is [_, ..] behind
             ? $"The leader {node.Name} has followers that are more than {MaxLag.TotalSeconds} s behind: {string.Join(", ", behind)}."
             : null);
     }
 
-    private List<string> FindBehind(RaftCore core, TimeSpan now)
+    private List<string> FindBehind(long commitIndex, IReadOnlyList<Progress> followers, TimeSpan now)
     {
         var earlier = _notBehindAt;
         _notBehindAt = [];
         List<string> behind = [];
-        foreach (var follower in core.Followers)
+        foreach (var follower in followers)
         {
             var isBehind = follower.MatchIndex < _committed.Value && now - follower.LastHeard <= s_maxSilence;
             var since = _notBehindAt[follower.Id] = isBehind ? earlier.GetValueOrDefault(follower.Id, now) : now;
-            if (now - since >= MaxLag) behind.Add($"{node.NameOf(follower.Id)} lacks {core.CommitIndex - follower.MatchIndex} entries");
+            if (now - since >= MaxLag) behind.Add($"{node.NameOf(follower.Id)} lacks {commitIndex - follower.MatchIndex} entries");
         }
 
         return behind;

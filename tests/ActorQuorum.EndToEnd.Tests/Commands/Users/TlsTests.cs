@@ -47,6 +47,11 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     }
 
     [Fact]
+    public async Task The_doctor_reads_the_certificates_of_all_members_and_its_own() =>
+        (await AqAsync("root", "doctor")).Output
+            .ShouldMatch(@"ok +certificates +n1 until [\d-]+, n2 until [\d-]+, n3 until [\d-]+, this client until [\d-]+\n");
+
+    [Fact]
     public async Task Environment_variables_can_replace_the_options()
     {
         string[] variables =

@@ -1,0 +1,161 @@
+using ActorQuorum.Client;
+using ActorQuorum.Configuration;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+using Grpc.Health.V1;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorQuorum.Server.Tests.Http;
+
+/// <summary>A restarted node whose replay stops at a processor until the test lets it go on.</summary>
+public sealed class StartingNodeTests : IDisposable
+{
+    private const string Progress = "n1 is starting: it has replayed ";
+
+    private readonly ManualResetEventSlim _gate = new(initialState: true);
+    private readonly SemaphoreSlim _reached = new(0);
+    private readonly NodeOptions _options = new()
+    {
+        Name = "n1", ClusterName = "start", Members = [new("n1", Loopback.FreeAddress(), Loopback.FreeAddress())],
+        DataDirectory = Directory.CreateTempSubdirectory("actorquorum-").FullName,
+    };
+
+    private string Address => _options.Members[0].ClientAddress;
+
+    public void Dispose()
+    {
+        _gate.Dispose();
+        _reached.Dispose();
+        Directory.Delete(_options.DataDirectory, recursive: true);
+    }
+
+    [Fact]
+    public async Task The_start_of_a_node_returns_after_the_replay()
+    {
+        await WriteLogAsync();
+        var start = QuorumNode.StartAsync(_options, AddGate);
+        await _reached.WaitAsync().InTime();
+        var hasReturnedEarly = start.IsCompleted;
+        _gate.Set();
+
+        await using var node = await start.InTime();
+        hasReturnedEarly.ShouldBeFalse();
+        (await node.Store.GetAsync("last", Consistency.Serializable)).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public async Task During_the_replay_a_host_has_not_started_and_probes_and_errors_give_the_progress()
+    {
+        await WriteLogAsync();
+        LimitOptions limits = new() { RequestTimeout = TimeSpan.FromMilliseconds(200) };
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddActorQuorum(_options with { Limits = limits }, AddGate).AddHealthChecks().AddActorQuorum();
+        using var host = builder.Build();
+        var node = host.Services.GetRequiredService<QuorumNode>();
+        var start = host.StartAsync();
+        await using var server = await ServerRig.StartAsync(node, Address, limits);
+        try
+        {
+            await _reached.WaitAsync().InTime();
+            await Eventually.ShouldBeAsync(
+                () => node.Status.Problems is [var only] && only.Description.StartsWith(Progress, StringComparison.Ordinal), "it replays");
+
+            await ShouldReportAsync(Progress);
+            (await Should.ThrowAsync<QuorumException>(() => node.Store.GetAsync("last"))).Message.ShouldStartWith(Progress);
+            var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+            report.Status.ShouldBe(HealthStatus.Unhealthy);
+            report.Entries["actorquorum"].Description.ShouldStartWith(Progress);
+            start.IsCompleted.ShouldBeFalse();
+        }
+        finally
+        {
+            _gate.Set();
+        }
+
+        await start.InTime();
+        (await node.Store.GetAsync("last", Consistency.Serializable)).ShouldNotBeNull();
+        (await node.Store.GetAsync("refused", Consistency.Serializable)).ShouldBeNull();
+        await host.StopAsync().InTime();
+    }
+
+    [Fact]
+    public async Task A_starting_node_answers_serializable_reads_at_once_and_other_requests_when_it_has_started()
+    {
+        await using var rig = await ServerRig.OpenAsync(new() { RequestTimeout = Eventually.Deadline });
+        var key = ByteString.CopyFrom(1);
+        rig.Node.Starting = Progress;
+
+        var put = rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = key });
+        (await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = key, Serializable = true }))
+            .Read(RangeResponse.Parser).Count.ShouldBe(0);
+        put.IsCompleted.ShouldBeFalse();
+
+        rig.Node.Starting = null;
+        (await put).Code.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task While_a_node_loads_its_data_its_port_gives_the_progress_and_is_free_afterwards()
+    {
+        const string Loading = "n1 is starting: it has loaded 40% of its snapshot (9 MiB).";
+        await using (var opening = new OpeningServer(() => Loading))
+        {
+            await opening.ListenAsync(_options, default);
+            await ShouldReportAsync(Loading);
+            using var browser = new JsonClient(Address);
+            (await browser.GetAsync("/")).Body.ShouldBe(Loading + "\n");
+        }
+
+        await using var server = await ServerRig.StartAsync(new FakeNode(), Address);
+        using var client = new JsonClient(Address);
+        (await client.GetAsync("/readyz")).Status.ShouldBe(200);
+    }
+
+    private async Task ShouldReportAsync(string progress)
+    {
+        using var http = new JsonClient(Address);
+        (await http.GetAsync("/livez")).Status.ShouldBe(200);
+        (await http.GetAsync("/health?serializable=true")).Status.ShouldBe(200);
+        foreach (var reply in new[]
+        {
+            await http.GetAsync("/readyz"), await http.GetAsync("/health"), await http.PostAsync("/v3/kv/range", """{"key":"YQ=="}"""),
+        })
+        {
+            reply.Status.ShouldBe(503);
+            reply.Body.ShouldContain(progress);
+        }
+
+        using var wire = new WireClient(Address);
+        (await wire.CallAsync("/grpc.health.v1.Health/Check", new HealthCheckRequest { Service = "liveness" }))
+            .Read(HealthCheckResponse.Parser).Status.ShouldBe(HealthCheckResponse.Types.ServingStatus.Serving);
+        var put = await wire.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("refused") });
+        put.Code.ShouldBe(14);
+        Uri.UnescapeDataString(put.Message!).ShouldStartWith($"actorquorum: try again: {progress}");
+
+        using var client = new QuorumClient(new QuorumClientOptions { Endpoints = [Address], RequestTimeout = TimeSpan.FromSeconds(3) });
+        var error = await Should.ThrowAsync<QuorumException>(() => client.Store.GetAsync("last"));
+        error.Message.ShouldStartWith($"starting: {Address}: actorquorum: try again: {progress}");
+    }
+
+    private async Task WriteLogAsync()
+    {
+        await using (var node = await QuorumNode.StartAsync(_options, AddGate))
+        {
+            for (var i = 0; i < 5; i++) await node.Store.PutAsync("large", new byte[1 << 20]);
+            await node.EnqueueAsync("gate");
+            await node.Store.PutAsync("last", "");
+        }
+
+        await _reached.WaitAsync().InTime();
+        _gate.Reset();
+    }
+
+    private void AddGate(QuorumBuilder builder) => builder.AddProcessor("gate", (_, payload) =>
+    {
+        _reached.Release();
+        _gate.Wait(Eventually.Deadline);
+        return payload;
+    });
+}
