@@ -121,6 +121,24 @@ tests:
           - { labels: '{alertname="ActorQuorumDiskQuotaNearlyFull", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumDamagedValues", instance="b"}', value: 1 }
 
+  - name: lasting problems are alerts, but a short start is not
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="lost-values"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="followers-behind"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="cannot-catch-up"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="disk-nearly-full"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="starting"}', values: 0x9 1x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumLostValues", instance="a"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumMemberBehind", instance="a"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumCannotCatchUp", instance="b"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumResourceNearlyFull", instance="b"}', value: 1 }
+
   - name: one disk is slow
     interval: 1m
     input_series:

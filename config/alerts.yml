@@ -102,6 +102,38 @@ groups:
           summary: "{{ $labels.instance }} has found damaged values on its disk."
           description: The member copies them from the others. Check its disk, and its log for values that no member could supply.
 
+      - alert: ActorQuorumLostValues
+        expr: actorquorum_problem{kind="lost-values"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has values that no member can supply."
+          description: Overwrite or delete their keys, or restore a backup. Run aq doctor, and look for the keys in the log of the member.
+
+      - alert: ActorQuorumCannotCatchUp
+        expr: actorquorum_problem{kind="cannot-catch-up"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot install the leader's snapshot."
+          description: Run aq doctor for the cause. Usually the member needs more disk space.
+
+      - alert: ActorQuorumResourceNearlyFull
+        expr: actorquorum_problem{kind=~"disk-nearly-full|memory-nearly-full|descriptors-nearly-used"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: Delete keys, close unused clients, or give the member more of this resource. Run aq doctor for details.
+
+      - alert: ActorQuorumMemberBehind
+        expr: actorquorum_problem{kind=~"followers-behind|applying-behind|starting"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: Run aq doctor to see which member is behind. Check its log, disk, processors and network.
+
       - alert: ActorQuorumSlowDisk
         expr: histogram_quantile(0.99, rate(actorquorum_log_fsync_duration_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -129,7 +129,7 @@ spec:
             - { name: client, containerPort: 2391 }
             - { name: peer, containerPort: 7101 }
             - { name: monitoring, containerPort: 2381 }
-          # A node opens its port after it has loaded its data. This allows ten minutes.
+          # /livez also passes while a node loads its data and replays its log.
           startupProbe: { httpGet: { path: /livez, port: monitoring }, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 300 }
           # /livez needs no quorum, so a member is not restarted because others are down.
           livenessProbe: { httpGet: { path: /livez, port: monitoring }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
