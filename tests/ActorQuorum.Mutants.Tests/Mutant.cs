@@ -35,6 +35,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>Whether to simulate the constant election instead of Raft.</summary>
     public bool UsesConstantElection { get; init; }
 
+    /// <summary>Whether to run the scenario with small disks and the largest permitted store.</summary>
+    public bool FillsStore { get; init; }
+
     /// <summary>Whether members are added and removed during the simulation.</summary>
     public bool Changes { get; init; }
 

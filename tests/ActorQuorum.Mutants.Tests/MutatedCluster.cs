@@ -21,7 +21,7 @@ internal sealed class MutatedCluster
         var testKit = CreateContext(mutant).LoadFromAssemblyName(new("ActorQuorum.TestKit"));
         var simulation = mutant.UsesConstantElection ? "ActorQuorum.TestKit.Voting.VotingSimulation" : "ActorQuorum.TestKit.Simulation";
         _optionsType = testKit.GetType(simulation + "Options", throwOnError: true)!;
-        _runType = testKit.GetType(simulation + "Run", throwOnError: true)!;
+        _runType = testKit.GetType(mutant.FillsStore ? "ActorQuorum.TestKit.FullStoreRun" : simulation + "Run", throwOnError: true)!;
         _mutant = mutant;
     }
 

@@ -20,7 +20,9 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("old versions skipped when space is reclaimed", ["Crash"],
             new Edit(State + "Index/ValueScan.cs", "version = version.Older", "version = null")),
         Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
-            new Edit(State + "ValueImport.cs", "holdsFiles: true", "holdsFiles: false")),
+            new Edit(
+                "src/ActorQuorum/Durability/Values/ValueCopier.cs", "_file.EndWriting();",
+                "_file.EndWriting(); _file.State = ValueFileState.Sealed;")),
         Bug("entry from the disk used after a truncation", ["Partition", "Delay", "Loss", "OneWayCut", "HandOver"],
             new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", ""))
             with { Nodes = 5, Seconds = 20 },

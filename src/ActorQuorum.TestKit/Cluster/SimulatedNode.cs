@@ -11,6 +11,7 @@ using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.TestKit.Cluster.Invariants;
+using ActorQuorum.TestKit.Cluster.Invariants.Disk;
 using ActorQuorum.TestKit.Cluster.Network;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
@@ -139,6 +140,8 @@ public sealed partial class SimulatedNode
 
     internal Action<SimulatedNode>? RepairRequested { get; init; }
 
+    internal Action<SimulatedNode>? ReloadRequested { get; set; }
+
     /// <summary>Whether the node is out of service. Such a node is not restarted when the faults end.</summary>
     internal bool IsOutOfService { get; set; }
 
@@ -218,8 +221,10 @@ public sealed partial class SimulatedNode
             Commands = InstalledRelease,
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
+        Disk.MaxOpenFiles = StorageKeepsItsDescriptors.Limit;
         Identity = NodeIdentity.Find(Disk, _options);
         var storage = NodeStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
+        storage.Values?.Files.Discarding += number => Values.RecordDamage(storage.Values.Files.GetPath(number));
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now);
         var peers = new SimulatedPeers(
@@ -237,11 +242,16 @@ public sealed partial class SimulatedNode
             Disk = new(Disk, _options.DataDirectory, _options.Log.ReserveBytes, process.Clock) { Period = TimeSpan.Zero },
             Repair = () => RepairRequested?.Invoke(this),
             ReplaceDirectory = ReplaceDirectory,
+            Reload = _options.Log.InstallBytes is null ? null : () => ReloadRequested?.Invoke(this),
         };
         Actors = new(process.CreateContext(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), setup);
         storage.ForgetCommands();
         Actors.Core.Watcher = new CoreWatcher(this, _invariants);
-        process.Stepped = () => _invariants.Stepped(this);
+        process.Stepped = () =>
+        {
+            StorageKeepsItsDescriptors.Check(this);
+            _invariants.Stepped(this);
+        };
         var identity = new PeerOptions
         {
             ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,

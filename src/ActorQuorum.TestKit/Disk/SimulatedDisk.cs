@@ -250,7 +250,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         {
             ThrowIfNotWritable();
             disk.Step("prepare " + path);
-            if (disk.GetFreeBytes(path) > bytes) content.Prepare(bytes);
+
+            // The zeros count as used only after a crash, when they must not overfill a small disk.
+            if (disk.GetFreeBytes(path) > 4L * bytes) content.Prepare(bytes);
         }
 
         public void Trim()

@@ -64,6 +64,11 @@ public sealed record StorageOptions
     /// <summary>The GC derives this from physical memory and any container or heap limit.</summary>
     private static long AvailableBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
+    /// <summary>The memory for the current state and a received one together. Only tests change it.</summary>
+    internal long? InstallBytes { get; init; }
+
+    internal long GetInstallBytes() => InstallBytes ?? AvailableBytes / 2;
+
     /// <summary>A node without a disk also needs memory for its log and for whole snapshots.</summary>
     internal long GetQuotaBytes(StorageKind kind) => QuotaBytes ?? (kind == StorageKind.Disk ? DefaultQuotaBytes : AvailableBytes / 4);
 

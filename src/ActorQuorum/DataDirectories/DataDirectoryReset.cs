@@ -21,7 +21,7 @@ internal static class DataDirectoryReset
 
     /// <summary>
     /// Starts an era with the log in <paramref name="durable"/>. If that log follows a snapshot, the state of
-    /// <paramref name="machine"/> is written as the snapshot, with all its values. <paramref name="source"/> supplies the commands that
+    /// <paramref name="machine"/> is written as the snapshot. <paramref name="source"/> supplies the value files and the commands that
     /// are not loaded, and is closed before its files are deleted.
     /// </summary>
     public static void Begin(
@@ -31,7 +31,11 @@ internal static class DataDirectoryReset
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
             if (durable.Snapshot.Index > 0)
-                WriteSnapshot(files, root, identity, machine, new SnapshotHeader(identity.ClusterId, 0, durable.Snapshot, now));
+            {
+                var head = new SnapshotHeader(identity.ClusterId, 0, durable.Snapshot, now);
+                new EraSnapshot(files, root, identity).Write(machine, head, source?.ValueFiles, segmentSizeBytes);
+            }
+
             WriteLog(log, durable, source?.Load(durable.Entries) ?? durable.Entries);
             source?.Dispose();
         });
@@ -77,6 +81,7 @@ internal static class DataDirectoryReset
             files.FlushDirectory(directory);
         }
 
+        EraDirectories.DeleteFiles(files, EraDirectories.GetValuePath(root, identity.Era));
         using WriteAheadLog log = WriteAheadLog.Open(files, DataDirectory.GetLogDirectory(root, identity.Era), new()
         {
             ClusterId = identity.ClusterId,
@@ -103,22 +108,5 @@ internal static class DataDirectoryReset
         }
 
         log.Write([request with { Entries = [.. batch] }]);
-    }
-
-    private static void WriteSnapshot(IFileSystem files, string root, IdentityFile identity, KeyValueStore machine, SnapshotHeader head)
-    {
-        var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
-        long sizeBytes;
-        using (SnapshotWriter writer = snapshots.Begin(head))
-        using (IStateCapture capture = machine.Capture())
-        {
-            while (capture.WriteNext(writer, BatchBytes))
-                writer.Flush();
-            writer.Complete();
-            writer.Flush();
-            sizeBytes = writer.FileBytes;
-        }
-
-        snapshots.Commit(head, snapshots.GetTempPath(head.Metadata.Index), sizeBytes);
     }
 }

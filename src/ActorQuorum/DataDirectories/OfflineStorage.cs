@@ -29,6 +29,7 @@ internal sealed class OfflineStorage : IDisposable
             (_snapshots, _inlineBytes) = (new(files, directory.SnapshotDirectory, identity.ClusterId, values), options.InlineBytes);
             _log = Own(StoredLog.Open(files, directory, options, notes: [], out var group));
             var snapshot = _snapshots.Restore(() => new InPlaceRestore(this, Snapshot.BeginRestore()), notes: []);
+            ValueFiles = snapshot?.References is null ? null : values.Files;
             Durable = LogSnapshotReconciler.Reconcile(group, snapshot, _snapshots, _log, notes: []);
         }
         catch
@@ -43,6 +44,9 @@ internal sealed class OfflineStorage : IDisposable
 
     /// <summary>The commands of a long log are not loaded: <see cref="Load"/> returns them.</summary>
     public DurableState Durable { get; }
+
+    /// <summary>The files that the snapshot refers to. Null if it contains all its values.</summary>
+    public ValueFiles? ValueFiles { get; }
 
     /// <inheritdoc cref="StoredLog.Load"/>
     public IEnumerable<Entry> Load(IEnumerable<Entry> entries) => StoredLog.Load(_log, entries);

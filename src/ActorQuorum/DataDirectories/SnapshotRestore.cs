@@ -15,7 +15,7 @@ namespace ActorQuorum.DataDirectories;
 
 /// <summary>
 /// Creates a data directory from a snapshot. The whole snapshot is verified before anything is written. Large values are then copied
-/// from the file into the new snapshot, and the node moves them to value files at its first start.
+/// from the file into value files. Below feature level 5, they go into the new snapshot, and the node moves them at its first start.
 /// </summary>
 /// <param name="files">The file system.</param>
 /// <param name="options">The node. Its directory must not have the data of a node or of etcd.</param>
@@ -68,6 +68,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     {
         var directory = DataDirectory.GetSnapshotDirectory(options.DataDirectory, Era);
         using var snapshot = files.OpenRead(Path.Combine(directory, files.List(directory).Last(IsSnapshot)));
+        if (SnapshotHeader.Read(snapshot, directory, out _).HasReferences) return null;
         var (needed, free) = (snapshot.Length + options.Log.ReserveBytes, files.GetFreeBytes(options.DataDirectory));
         return free >= needed
             ? null

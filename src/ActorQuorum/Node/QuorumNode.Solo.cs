@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum;
 
-/// <content>Solo, reset and repair. Each stops the current instance, changes the data directory and starts a new instance.</content>
+/// <content>Solo, reset, repair and reload. Each stops the current instance, can change the data directory, and starts a new one.</content>
 public sealed partial class QuorumNode : ISoloNode
 {
     private const int PortAttempts = 50;
@@ -79,6 +79,22 @@ public sealed partial class QuorumNode : ISoloNode
 #pragma warning restore CA1031
         {
             _services.Logger.LogError(failure, "{Node} could not replace its data: {Reason}", _options.Name, failure.Message);
+        }
+    }
+
+    /// <summary>Loads the snapshot that the node has just stored. The old state leaves the memory first.</summary>
+    private async Task ReloadAsync()
+    {
+        try
+        {
+            await RestartAsync(ShutdownReason.Reload, static () => null, _ => _instance.ForgetKeys(), CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+#pragma warning disable CA1031 // This task is never awaited. The node is then stopping, or has started again.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            _services.Logger.LogError(failure, "{Node} could not load the leader's snapshot: {Reason}", _options.Name, failure.Message);
         }
     }
 

@@ -198,7 +198,8 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
             StartProgress.LogPeriod, StartProgress.LogPeriod);
         var instance = await NodeInstance.StartAsync(
             _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
-            isRestart: _instance is not null, cancellationToken).ConfigureAwait(false);
+            () => _ = Task.Run(ReloadAsync, CancellationToken.None), isRestart: _instance is not null, cancellationToken)
+            .ConfigureAwait(false);
         Replayed = new StartWatch(instance, _services.Time).Replayed;
         _instance = instance;
         _ = WatchAsync(instance);

@@ -58,13 +58,28 @@ internal sealed class NodeSetup(
     public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
 
     /// <summary>Null if there is no disk.</summary>
-    public DiskGauge? Disk { get; init; }
+    public DiskGauge? Disk
+    {
+        get;
+        init
+        {
+            var firstLogBytes = storage.Log.SizeBytes;
+            (field = value)?.MeasureUse = () => MeasureDiskUse(View.LogSizeBytes is > 0 and var logBytes ? logBytes : firstLogBytes);
+            value?.UsualLogBytes = long.CreateSaturating(
+                (Int128)SnapshotOptions.SizeBytes + SnapshotOptions.TrailingSizeBytes + options.Log.SegmentSizeBytes);
+        }
+    }
+
+    public DescriptorAccount Descriptors { get; init; } = storage.Snapshots?.Files.Descriptors ?? DescriptorAccount.Unlimited;
 
     /// <summary>Restarts the node with an empty state, because its state is damaged.</summary>
     public Action? Repair { get; init; }
 
     /// <summary>Like <see cref="Repair"/>, but the new data directory gets an incarnation above the given one.</summary>
     public Action<ulong>? ReplaceDirectory { get; init; }
+
+    /// <summary>Restarts the node from its data directory. Null if it cannot do that.</summary>
+    public Action? Reload { get; init; }
 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
@@ -110,6 +125,12 @@ internal sealed class NodeSetup(
         // Twice the total size of the requests that can be pending. The limit is reached only if abandoned requests pile up in the log.
         UncommittedSizeBytes = 2 * options.Limits.PendingSizeBytes * identity.Members.Count,
     };
+
+    private DiskUse MeasureDiskUse(long logBytes)
+    {
+        var (valueBytes, fileBytes) = store.Values?.Files.Measure() ?? default;
+        return new(logBytes + (Snapshots?.Newest?.SizeBytes ?? 0) + valueBytes, fileBytes, View.State.FootprintBytes);
+    }
 
     private static MemberContact ToContact(MemberInfo member)
     {

@@ -17,6 +17,9 @@ internal sealed record PublishedState(
     /// <summary>The size of the whole store: its memory and its values on the disk, including old versions.</summary>
     public long StoreBytes => SizeBytes + View.Index.Sizes.DiskBytes;
 
+    /// <summary>The disk space that the store needs. The index counts twice, because a snapshot is written next to the last.</summary>
+    public long FootprintBytes => StoreBytes + SizeBytes;
+
     /// <summary>
     /// The memory of the keys that the newest revision has deleted, if all else is compacted. Only a later revision can free it, so it must
     /// not keep the store from accepting one.

@@ -27,10 +27,11 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
 
     /// <summary>
     /// Whether a version of the current state can stand for the only version of a restored key. It must have no predecessor, because each
-    /// state cuts its own lists when it compacts.
+    /// state cuts its own lists when it compacts. If the restored value is in another place, the known one may be damaged or discarded.
     /// </summary>
     public static bool CanShare(KeyVersion known, KeyVersion restored) =>
         known.Older is null && known.Crc == restored.Crc
+        && (restored.Reference is not { } reference || reference.Location == known.Reference?.Location)
         && (known.ModRevision, known.CreateRevision, known.Version, known.Lease, known.ValueLength)
         == (restored.ModRevision, restored.CreateRevision, restored.Version, restored.Lease, restored.ValueLength);
 

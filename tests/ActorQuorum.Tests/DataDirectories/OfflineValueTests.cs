@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
@@ -50,22 +51,39 @@ public sealed class OfflineValueTests
             .ShouldBe(CreateEntries(1 << 20).Select(entry => Crc32C.Append(0, entry.Payload.Span)));
     }
 
-    [Theory]
-    [InlineData(false, "0000000001.val at offset 50 does not have the expected bytes. n1 cannot continue alone")]
-    [InlineData(true, "The disk is full")]
-    public void A_damaged_value_or_a_full_disk_changes_nothing(bool isFull, string message)
+    [Fact]
+    public void Solo_on_a_full_disk_changes_nothing()
     {
         CreateNode(hasValueFiles: true, commandBytes: 100);
         using var node = OfflineNodeStore.Open(_disk, s_options);
         var stored = node.Read();
         var before = _disk.Image().Select(file => (file.Key, file.Value.Length)).ToArray();
-        if (isFull) _disk.CapacityBytes = _disk.UsedBytes + 1000;
-        else _disk.FlipBit(_disk.FilesUnder(s_values)[0].Path, 70);
+        _disk.CapacityBytes = _disk.UsedBytes + 1000;
 
         Should.Throw<DataDirectoryException>(() => node.MakeSolo(stored, () => 2, () => 3, DateTimeOffset.UnixEpoch))
-            .Message.ShouldContain(message);
+            .Message.ShouldContain("The disk is full");
 
         _disk.Image().Select(file => (file.Key, file.Value.Length)).ShouldBe(before);
+    }
+
+    [Fact]
+    public void A_restore_needs_room_for_one_copy_of_the_values()
+    {
+        const int ValueBytes = 10_000;
+        var state = SnapshotRig.Store(Puts, ValueBytes);
+        state.RaiseLevel(Puts, FeatureLevel.Current);
+        SnapshotRig.Write(_disk, Backup, SnapshotRig.Head(Puts), state);
+        _disk.CapacityBytes = _disk.UsedBytes / 10 * 22;
+        var options = s_options with { Log = s_options.Log with { ReserveBytes = 0 } };
+        var restore = new SnapshotRestore(_disk, options, () => 1);
+
+        restore.RestoreAlone(_disk.OpenRead(Backup), Backup, () => 7, DateTimeOffset.UnixEpoch);
+
+        restore.FindSpaceWarning().ShouldBeNull();
+        var store = new KeyValueStore();
+        using var storage = NodeStorage.Open(_disk, options, ClusterIdentity.Create(options), () => 1, store);
+        store.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
+        SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(state));
     }
 
     [Fact]

@@ -6,7 +6,6 @@ using ActorQuorum.Duties.Leases;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Duties.Upgrades;
 using ActorQuorum.NodeState;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -37,7 +36,7 @@ internal sealed class NodeActor : TurnActor
         [
             new MemberLinks(duty), new LevelRollout(duty), space, new ProcessorRollout(duty), leases, new AutoCompaction(duty),
             new StateChecks(duty), new MemberSurveys(duty), new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
-            new WriteExpiry(duty), new DescriptorWatch(duty, node.Snapshots?.Files.Descriptors ?? DescriptorAccount.Unlimited),
+            new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
         ];
         _router = new(context, node, pending, _duties, leases);
     }

@@ -1,5 +1,4 @@
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Actors.Snapshots;
@@ -13,7 +12,12 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
 
     public string Path { get; } = path;
 
-    public IFile? File { get; set; }
+    public TransferFile? File { get; set; }
+
+    /// <inheritdoc cref="TransferRoom.MayDiscard"/>
+    public bool MayDiscard { get; set; }
+
+    public bool HasDiscarded { get; set; }
 
     public bool HasRoom { get; set; }
 
@@ -39,7 +43,6 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
     /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>
     public string? Refusal { get; set; }
 
-    public SnapshotHeader? Head { get; set; }
-
-    public IStateRestore? Restore { get; set; }
+    /// <summary>The verified snapshot.</summary>
+    public ReceivedSnapshot? Received { get; set; }
 }

@@ -28,6 +28,9 @@ internal sealed class SnapshotDisk(NodeContext context, NodeSetup node, Func<boo
     /// <summary>A node without a disk creates each snapshot on demand, in memory.</summary>
     public SnapshotFiles Snapshots { get; } = node.Snapshots ?? new(new MemoryFiles(), "snapshots", node.Storage.ClusterId);
 
+    /// <summary>The most that one job writes of a snapshot without values.</summary>
+    public long IndexPieceBytes => Math.Min(PieceBytes, node.View.State.SizeBytes + (node.Store.Values?.New.SizeBytes ?? 0));
+
     /// <summary>Writes, then flushes, then calls <paramref name="then"/> in the actor.</summary>
     public void Run(Action write, Action flush, Action then)
     {

@@ -9,18 +9,28 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Receives a leader's snapshot into a temporary file, verifies it, and installs it if the Raft core accepts it.</summary>
+/// <summary>Receives a leader's snapshot into temporary files, verifies it, and installs it if the Raft core accepts it.</summary>
 internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, SnapshotDisk disk)
 {
+    // One part is all the extra space that a transfer needs while its values move to value files.
+    private const long MinPartBytes = 1 << 10;
+    private const long MaxPartBytes = 16 << 20;
+    private const int MaxParts = 4096;
+
     /// <summary>How long to wait for a silent sender. This exceeds the sender's own timeout, so the sender has given up by then.</summary>
     private static readonly TimeSpan SenderTimeout = TimeSpan.FromSeconds(30);
 
+    private readonly TransferRoom _room = new(node, disk);
+    private readonly CatchUpWatch _watch = new(context, node);
     private IncomingTransfer? _incoming;
 
     /// <summary>The last transfer whose snapshot was installed here.</summary>
     private ulong? _installedTransfer;
 
-    public bool IsBusy => _incoming is not null;
+    public bool IsBusy => _incoming is not null || _watch.HasProblem;
+
+    /// <summary>Whether values were deleted to make room for the current transfer. Healing them would use that room again.</summary>
+    public bool HasDiscarded => _incoming is { IsOpen: true, HasDiscarded: true };
 
     public void OnOffer(MemberId from, SnapshotOffer offer)
     {
@@ -34,7 +44,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         if (_incoming is { } known && known.Offer.Transfer == offer.Transfer && known.Offer.SizeBytes == offer.SizeBytes)
         {
             (known.From, known.Offer, known.LastHeard) = (from, offer, context.Now);
-            if (known.IsOpen) Answer(known, known.Restore is null ? SnapshotReceipt.Wanted : SnapshotReceipt.Arrived);
+            if (known.IsOpen) Answer(known, known.Received is null ? SnapshotReceipt.Wanted : SnapshotReceipt.Arrived);
             return;
         }
 
@@ -53,7 +63,8 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
 
         if (_incoming is { } former) Abandon(former);
         var incoming = new IncomingTransfer(from, offer, disk.Snapshots.GetPartPath(offer.Transfer), context.Now);
-        _incoming = incoming;
+        _watch.Continue(isReceiving: false);
+        (_incoming, incoming.MayDiscard) = (incoming, _room.MayDiscard(from, offer));
         disk.Run(() => Open(incoming), () => Flush(incoming), () => OnOpened(incoming));
     }
 
@@ -63,6 +74,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
     /// </summary>
     public void Continue()
     {
+        _watch.Continue(isReceiving: _incoming is not null);
         if (_incoming is not { IsOpen: true, IsComplete: false } incoming || context.Now - incoming.LastHeard <= SenderTimeout) return;
         _incoming = null;
         disk.Run(incoming.File!.Dispose);
@@ -72,23 +84,24 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
     }
 
     /// <summary>
-    /// Opens the temporary file on the disk thread. Bytes from an earlier transfer of the same snapshot are reused, even after a
+    /// Opens the temporary files on the disk thread. Bytes from an earlier transfer of the same snapshot are reused, even after a
     /// restart. This is safe because the complete file is verified at the end.
     /// </summary>
     private void Open(IncomingTransfer incoming)
     {
-        disk.Snapshots.DeleteParts(except: incoming.Path);
-        var file = disk.Snapshots.Files.Open(incoming.Path, create: true);
-        if (file.Length > incoming.Offer.SizeBytes)
+        var (offer, reserveBytes) = (incoming.Offer, node.Options.Log.ReserveBytes);
+        var partBytes = Math.Max(Math.Min(reserveBytes / 4, MaxPartBytes), MinPartBytes + (offer.SizeBytes / MaxParts));
+        var file = new TransferFile(disk.Snapshots, offer.Transfer, partBytes);
+        if (file.Length > offer.SizeBytes)
         {
-            file.Dispose();
-            disk.Snapshots.Files.Delete(incoming.Path);
-            file = disk.Snapshots.Files.Open(incoming.Path, create: true);
+            file.Delete();
+            file = new(disk.Snapshots, offer.Transfer, partBytes);
         }
 
         // Count existing bytes as unflushed, because the process that wrote them may have crashed before flushing.
         (incoming.File, incoming.UnflushedBytes) = (file, file.Length);
-        incoming.HasRoom = disk.HasRoom(incoming.Offer.SizeBytes - file.Length);
+        node.Disk?.TransferBytes = file.Length;
+        incoming.HasRoom = _room.TryMake(incoming, long.CreateSaturating((Int128)offer.SizeBytes - file.Length + reserveBytes));
     }
 
     private void OnOpened(IncomingTransfer incoming)
@@ -96,6 +109,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         if (_incoming != incoming) return;
         if (!incoming.HasRoom || incoming.IsDiskFull)
         {
+            incoming.IsDiskFull = true;
             Refuse(incoming, SnapshotReceipt.Refused, $"{disk.DescribeDiskFull(incoming.Path)}: it has {incoming.Offer.SizeBytes} bytes");
             return;
         }
@@ -133,9 +147,10 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         if (incoming.IsDiskFull) return;
         try
         {
-            if (!disk.HasRoom(bytes.Length)) throw new DiskFullException(incoming.Path);
+            if (!_room.TryMake(incoming, bytes.Length + node.Options.Log.ReserveBytes)) throw new DiskFullException(incoming.Path);
             incoming.File!.Append(bytes);
             incoming.UnflushedBytes += bytes.Length;
+            node.Disk?.TransferBytes = incoming.File.Length;
         }
         catch (DiskFullException)
         {
@@ -160,7 +175,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         {
             // Never reuse a file after a failed flush. After a restart, the unwritten bytes could still be read from the page
             // cache, and a second flush could report success.
-            disk.Snapshots.Files.Delete(incoming.Path);
+            incoming.File!.Delete();
             throw;
         }
     }
@@ -182,28 +197,19 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
     private void Check(IncomingTransfer incoming)
     {
         incoming.IsComplete = true;
-        incoming.File!.Dispose();
         disk.Run(() => Read(incoming), () => OnChecked(incoming));
     }
 
     /// <summary>Runs on the disk thread. Checks all checksums and restores the state, before the core learns about the snapshot.</summary>
     private void Read(IncomingTransfer incoming)
     {
-        var restore = node.Store.BeginRestore(node.View.State.View);
+        var received = new ReceivedSnapshot(node, disk, _room, incoming);
+
+        // The parts now turn into files that the disk's account counts by itself.
+        node.Disk?.TransferBytes = 0;
         try
         {
-            using var reader = new SnapshotReader(disk.Snapshots.Files.Open(incoming.Path, create: false), incoming.Path, withHash: true);
-            if (reader.Header.ClusterId != disk.Snapshots.ClusterId)
-            {
-                incoming.Refusal =
-                    $"it belongs to cluster {reader.Header.ClusterId:x16}, but this node belongs to cluster {disk.Snapshots.ClusterId:x16}";
-                return;
-            }
-
-            if (reader.Header.Metadata.Index != incoming.Offer.Index || reader.Header.Metadata.Term != incoming.Offer.EntryTerm)
-                throw reader.Damaged($"it ends at entry {reader.Header.Metadata.Index}, but was offered with entry {incoming.Offer.Index}");
-            SnapshotFile.ReadState(reader, restore, values: null, []);
-            (incoming.Head, incoming.Restore) = (reader.Header, restore);
+            if ((incoming.Refusal = received.Prepare()) is null) incoming.Received = received;
         }
         catch (NewerFormatException newer)
         {
@@ -216,10 +222,10 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         }
         catch (DiskFullException)
         {
-            incoming.Refusal = disk.DescribeDiskFull("the values of the snapshot");
+            (incoming.Refusal, incoming.IsDiskFull) = (disk.DescribeDiskFull("the values of the snapshot"), true);
         }
 
-        if (incoming.Restore is null) restore.Release();
+        if (incoming.Received is null) received.Abandon();
     }
 
     private void OnChecked(IncomingTransfer incoming)
@@ -235,7 +241,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         else
         {
             Answer(incoming, SnapshotReceipt.Arrived);
-            context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Head!.Metadata)
+            context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Head.Metadata)
             {
                 IsNeededToApply = node.Store.Values?.Blocking is not null,
             });
@@ -244,30 +250,34 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
 
     public void OnSnapshotDecided(SnapshotMetadata? install)
     {
-        if (_incoming is not { Restore: { } restore } incoming) return;
-        if (install is null || !install.Equals(incoming.Head!.Metadata))
+        if (_incoming is not { Received: { } received } incoming) return;
+        if (install is null || !install.Equals(received.Head.Metadata)) Abandon(incoming);
+        else disk.Run(received.Commit, () => Install(incoming, received));
+    }
+
+    private void Install(IncomingTransfer incoming, ReceivedSnapshot received)
+    {
+        node.StorageLogger.LogInformation(
+            "{Node} is installing a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
+            node.Name, node.NameOf(incoming.From), received.Head.Index, incoming.Offer.SizeBytes);
+        if (!received.IsLoaded)
         {
-            Abandon(incoming);
+            node.StorageLogger.LogInformation("{Node} restarts to load it, because its memory cannot hold two states.", node.Name);
+            node.Reload!();
             return;
         }
 
-        // Once renamed, the snapshot takes effect even if the node crashes: recovery continues the log from the snapshot.
-        disk.Run(() => disk.Snapshots.Commit(incoming.Head, incoming.Path, incoming.Offer.SizeBytes), () =>
-        {
-            _incoming = null;
-            _installedTransfer = incoming.Offer.Transfer;
-            node.StorageLogger.LogInformation(
-                "{Node} is installing a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
-                node.Name, node.NameOf(incoming.From), incoming.Head.Metadata.Index, incoming.Offer.SizeBytes);
-            context.Storage.Tell(new InstallState(restore, incoming.Head.Metadata));
-            disk.CleanUp();
-        });
+        (_incoming, _installedTransfer) = (null, incoming.Offer.Transfer);
+        _watch.OnInstalled();
+        context.Storage.Tell(new InstallState(received, received.Head.Metadata));
+        if (received.HasUnusedFormat) context.Storage.Tell(ValuesMoved.Instance);
+        disk.CleanUp();
     }
 
     private void Refuse(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
     {
-        node.StorageLogger.LogWarning(
-            "{Node} rejected the snapshot from {Member}. Nothing was changed. {Reason}", node.Name, node.NameOf(incoming.From), why);
+        node.StorageLogger.LogWarning("{Node} rejected the snapshot from {Member}. {Reason}", node.Name, node.NameOf(incoming.From), why);
+        if (receipt == SnapshotReceipt.Refused) _watch.OnRefused(incoming.Offer.Index, why, incoming.IsDiskFull);
         Answer(incoming.From, incoming.Offer, 0, receipt, why);
         Abandon(incoming);
     }
@@ -278,9 +288,9 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         disk.Run(
             () =>
             {
-                incoming.Restore?.Release();
-                incoming.File?.Dispose();
-                disk.Snapshots.Files.Delete(incoming.Path);
+                incoming.Received?.Abandon();
+                incoming.File?.Delete();
+                node.Disk?.TransferBytes = 0;
             });
     }
 

@@ -68,7 +68,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
     private void WritePiece(SnapshotDraft draft)
     {
         // A snapshot may use half of the reserved disk space, because the log can be trimmed once the snapshot is written.
-        if (!disk.LeavesFree(SnapshotDisk.PieceBytes, node.Options.Log.ReserveBytes / 2))
+        if (!disk.LeavesFree(draft.Head.HasReferences ? disk.IndexPieceBytes : SnapshotDisk.PieceBytes, node.Options.Log.ReserveBytes / 2))
             throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index));
         if (draft.Writer is null)
         {

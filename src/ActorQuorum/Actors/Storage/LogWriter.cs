@@ -26,6 +26,8 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
 
     public void Add(PersistRequest persist)
     {
+        // An entry is written to the log, and its value to a value file.
+        foreach (var entry in persist.Entries) node.Disk?.Spend(2L * entry.SizeBytes);
         lock (_gate)
         {
             if (_closed is null) _next.Add(persist);
@@ -84,7 +86,7 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
 
     private void OnDurable()
     {
-        var last = _writing[^1];
+        var (last, trim) = (_writing[^1], node.Log.TakeTrimJob());
         node.View.LogSizeBytes = node.Log.SizeBytes;
         node.Tally.BatchEntries?.Record(_writing.Sum(persist => persist.Entries.Length));
         context.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
@@ -98,7 +100,7 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
         }
 
         // Segments that a snapshot covers are deleted on the snapshots' thread, so as not to delay the next flush.
-        if (node.Log.TakeTrimJob() is { } trim) context.Snapshots.Tell(new TrimLog(trim));
+        if (trim is not null) context.Snapshots.Tell(new TrimLog(trim));
         _writing.Clear();
         WriteNext();
     }

@@ -49,6 +49,8 @@ internal sealed class ReferenceWriter(ISnapshotSink inner) : ISnapshotSink
         else Write(value.Value.Span);
     }
 
+    public void WriteReference(ValueReference reference) => EndRun(reference);
+
     public void Complete()
     {
         if (_filled > 0) EndRun(null);

@@ -85,15 +85,15 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         }
     }
 
-    /// <summary>Returns the path of a snapshot that is being received from the leader.</summary>
-    public string GetPartPath(ulong transfer) =>
-        Path.Combine(Directory, transfer.ToString("x16", CultureInfo.InvariantCulture) + PartSuffix);
+    /// <summary>Returns the path of a piece of a snapshot that is being received from the leader.</summary>
+    public string GetPartPath(ulong transfer, string piece = "") =>
+        Path.Combine(Directory, transfer.ToString("x16", CultureInfo.InvariantCulture) + piece + PartSuffix);
 
-    public void DeleteParts(string? except)
+    public void DeleteParts(IReadOnlySet<string>? except)
     {
         foreach (string name in Files.List(Directory))
         {
-            if (name.EndsWith(PartSuffix, StringComparison.Ordinal) && Path.Combine(Directory, name) != except)
+            if (name.EndsWith(PartSuffix, StringComparison.Ordinal) && except?.Contains(Path.Combine(Directory, name)) != true)
                 Files.Delete(Path.Combine(Directory, name));
         }
     }

@@ -53,6 +53,15 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
 
     public byte ReadByte() => _consumed < _filled || NextBlock() ? _block[_consumed++] : throw Damaged("the state is incomplete");
 
+    /// <summary>Returns the rest of the current block, or the next block. Empty at the end of the state.</summary>
+    public ReadOnlySpan<byte> ReadSome()
+    {
+        if (_consumed == _filled && !NextBlock())
+            return [];
+        (int start, _consumed) = (_consumed, _filled);
+        return _block.AsSpan(start.._filled);
+    }
+
     public SnapshotDamagedException Damaged(string problem) => new(_path, _offset, problem);
 
     public NewerFormatException Newer(string problem) => new(_path, _offset - _filled + _consumed, problem);

@@ -39,6 +39,15 @@ internal sealed class OpenValueFiles(Func<int, IFile> open, int maxCount)
         }
     }
 
+    /// <summary>Makes the next read open the file again by its name.</summary>
+    public void Reopen(ValueFile file)
+    {
+        lock (_gate)
+        {
+            if (_entries.TryGetValue(file.Number, out var node)) Remove(node);
+        }
+    }
+
     private Entry Enter(ValueFile file)
     {
         lock (_gate)

@@ -80,6 +80,9 @@ internal sealed class ValueFiles : IDisposable
 
     public long SizeBytes => _files.Sum(file => file.Value.SizeBytes);
 
+    /// <summary>How often a sealed file was taken back by <see cref="Hold"/>. That outdates any measurement of garbage.</summary>
+    public long HoldCount { get; private set; }
+
     public static long ToLocation(int number, long offset) => ((long)number << 32) | offset;
 
     public static int GetNumber(long location) => (int)(location >> 32);
@@ -113,6 +116,19 @@ internal sealed class ValueFiles : IDisposable
 
         return (uint)location + (long)length <= file.SizeBytes;
     }
+
+    /// <summary>Returns the size of all files, and of the largest one.</summary>
+    public (long TotalBytes, long LargestBytes) Measure() => _files.Aggregate(
+        (Total: 0L, Largest: 0L),
+        static (sizes, file) => (sizes.Total + file.Value.SizeBytes, Math.Max(sizes.Largest, file.Value.SizeBytes)));
+
+    /// <inheritdoc cref="OpenValueFiles.Reopen"/>
+    public void Reopen(ValueFile file) => _open.Reopen(file);
+
+    public ValueFile? Find(int number) => _files.GetValueOrDefault(number);
+
+    /// <summary>Keeps a sealed file from being reclaimed, because a snapshot that is not installed yet refers to it.</summary>
+    public void Hold(ValueFile file) => (file.State, HoldCount) = (ValueFileState.Open, HoldCount + 1);
 
     /// <summary>Creates a file durably. An existing file is never appended to, because a crash may have torn its end.</summary>
     public ValueFile Create()

@@ -8,6 +8,11 @@ namespace ActorQuorum.Durability.Values;
 /// </summary>
 internal sealed class ValueStore : ValueSource, IDisposable
 {
+    /// <summary>Files grow with the store, to a 256th of its size, so that a large store has few of them.</summary>
+    private const int FilesPerStore = 256;
+
+    private const long MaxFileBytes = 1L << 30;
+
     private volatile StoredValue? _blocking;
 
     public ValueStore(IFileSystem files, string directory, ValueStoreOptions options)
@@ -64,6 +69,9 @@ internal sealed class ValueStore : ValueSource, IDisposable
     }
 
     public bool TryReadCached(long location, uint crc, Span<byte> into) => Cache.TryCopy(location, into) && Crc32C.Append(0, into) == crc;
+
+    /// <summary>Returns the size at which a new file ends.</summary>
+    public long GetFileLimit() => Math.Min(Math.Max(Options.FileBytes, Files.SizeBytes / FilesPerStore), MaxFileBytes);
 
     public void Dispose() => Files.Dispose();
 

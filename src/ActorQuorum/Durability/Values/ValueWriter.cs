@@ -9,11 +9,7 @@ namespace ActorQuorum.Durability.Values;
 internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
 {
     /// <summary>A flush after this many bytes is short, so the log's flush does not wait long behind it.</summary>
-    private const int FlushBytes = 4 << 20;
-
-    /// <summary>Files grow with the store, to a 256th of its size, so that a large store has few of them.</summary>
-    private const int FilesPerStore = 256;
-    private const long MaxFileBytes = 1L << 30;
+    public const int FlushBytes = 4 << 20;
 
     private readonly List<ValueFile> _held = [];
     private ValueFile? _file;
@@ -84,7 +80,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
 
             if (_file is null)
             {
-                _fileLimit = Math.Min(Math.Max(store.Options.FileBytes, store.Files.SizeBytes / FilesPerStore), MaxFileBytes);
+                _fileLimit = store.GetFileLimit();
                 _held.Add(_file = store.Files.Create());
             }
 

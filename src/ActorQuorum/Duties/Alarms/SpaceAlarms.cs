@@ -24,6 +24,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
     private readonly NodeSetup _node = context.Node;
+    private readonly DiskLimits _limits = new(context);
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
     private readonly SortedDictionary<MemberId, (Shortage Kind, TimeSpan ReportedAt)> _shortages = [];
     private TimeSpan _nextReport;
@@ -38,6 +39,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private Shortage? ReachedQuota =>
         context.State is var state && state.SizeBytes - state.PinnedBytes >= state.QuotaBytes ? Shortage.MemoryQuota
         : state.StoreBytes - state.PinnedBytes >= state.DiskQuotaBytes ? Shortage.DiskQuota
+        : _limits.IsOwnReached ? Shortage.Disk
         : null;
 
     /// <summary>Whether a compaction is freeing memory, or this node is the leader and is about to propose one.</summary>
@@ -45,8 +47,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     public void Tick()
     {
+        _limits.ForgetRefused();
         if (context.Now < _nextReport) return;
         _nextReport = context.Now + s_reportPeriod;
+        _limits.Update();
 
         // Ignore a brief shortage, because a compaction may resolve it.
         var isQuotaReached = IsQuotaReached && !IsFreeingMemory;
@@ -59,6 +63,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         switch (message)
         {
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
+            case FromPeer(var from, DiskLimit(var bytes)): _limits.OnReport(from, bytes); break;
             case DiskSpaceChanged: Report(isOverQuota: false); break;
             case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading: _shortages[from] = (kind, context.Now); break;
         }
@@ -70,7 +75,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
         if (PersistenceQuota.Admit(request.Payload, state, _node.Disk is { IsNearReserve: true }) is { } hold) return hold;
-        if (HasRoom && !IsQuotaReached) return null;
+        var isLimitReached = _limits.IsReached;
+        if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
             return null;
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
@@ -80,9 +86,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : ReachedQuota == Shortage.DiskQuota
                 ? $"the store has {state.StoreBytes} bytes, and its disk quota is {state.DiskQuotaBytes}; "
                     + "delete keys, or raise storage.disk-quota"
+            : isLimitReached ? _limits.DescribeReached()
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys";
-        return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !IsQuotaReached));
+        return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
     private void Report(bool isOverQuota)

@@ -77,10 +77,11 @@ internal sealed partial class NodeInstance
     /// <param name="services">The parts that the node keeps from one instance to the next.</param>
     /// <param name="changed">Called when a role or a member's name has changed.</param>
     /// <param name="repair">Called when the node's state is damaged.</param>
+    /// <param name="reload">Called when the node has stored a snapshot that does not fit into memory next to its state.</param>
     /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     public static async Task<NodeInstance> StartAsync(
-        NodeServices services, Action changed, Action repair, bool isRestart, CancellationToken cancellationToken)
+        NodeServices services, Action changed, Action repair, Action reload, bool isRestart, CancellationToken cancellationToken)
     {
         var (options, loggers, logger) = (services.Options, services.Loggers, services.Logger);
         var configured = NodeIdentity.Find(services.Files, options);
@@ -113,6 +114,8 @@ internal sealed partial class NodeInstance
                     ? new(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time)
                     : null,
                 Repair = repair,
+                Reload = options.Storage == StorageKind.Disk ? reload : null,
+                Descriptors = services.Files.Descriptors,
                 ReplaceDirectory = known =>
                 {
                     services.Incarnations.Exceed(known);
@@ -158,6 +161,14 @@ internal sealed partial class NodeInstance
     public Task ShutDownAsync(ShutdownReason reason)
     {
         lock (_endGate) return _ending ??= ShutDownCoreAsync(reason);
+    }
+
+    /// <summary>Frees the keys of an instance that has shut down. Its status and its users can still be read.</summary>
+    public void ForgetKeys()
+    {
+        var state = Actors.View.State;
+        _store.ReplaceState(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level, new());
+        Actors.View.State = state with { View = _store.View };
     }
 
     private async Task ShutDownCoreAsync(ShutdownReason reason)

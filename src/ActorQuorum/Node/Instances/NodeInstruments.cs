@@ -113,6 +113,14 @@ internal sealed class NodeInstruments : IDisposable
         Gauge(
             "actorquorum.disk.quota", "By", "Size of the whole store at which puts are refused, or 0 if the disk is the limit.",
             () => View.Status.DiskQuotaBytes ?? 0);
+        Gauge(
+            "actorquorum.disk.limit", "By", "Disk space that the store may use, by the smallest disk of the cluster, or 0 without one.",
+            () => _actors().Setup.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
+        Gauge("actorquorum.disk.needed", "By", "Disk space that the store counts for.", () => View.State.FootprintBytes);
+        Gauge("actorquorum.descriptors.used", "{descriptor}", "Open file descriptors.", () => _actors().Setup.Descriptors.Count());
+        Gauge(
+            "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
+            () => _actors().Setup.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
         Gauge("actorquorum.values.size", "By", "Size of the value files, including unused space.", () => View.ValueFilesBytes);
         Counter(
             "actorquorum.values.damaged", "{value}", "Times that a value on the disk was found damaged.",

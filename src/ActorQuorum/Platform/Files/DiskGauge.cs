@@ -13,34 +13,106 @@ internal enum DiskSpace
     VeryLow,
 }
 
-/// <summary>Measures free disk space. The result is cached for one second, unless the simulator changes that.</summary>
+/// <summary>What a node has stored.</summary>
+/// <param name="OwnBytes">Its log, its snapshot and its value files.</param>
+/// <param name="FileBytes">Its largest value file.</param>
+/// <param name="StoreBytes">The space that its store counts for.</param>
+internal readonly record struct DiskUse(long OwnBytes, long FileBytes, long StoreBytes);
+
+/// <summary>
+/// The account of a node's disk (docs/values.md, "The size of the disk"). It measures the free space, and derives how large the store may
+/// grow. Only the StorageActor measures. Any thread can read the properties.
+/// </summary>
 internal sealed class DiskGauge(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
+    /// <summary>A larger disk is no limit. The simulator's disks have this size unless a test sets one.</summary>
+    private const long UnlimitedBytes = 1L << 60;
+
+    /// <summary>The log and the room for reclaiming each get at most this part of a small disk.</summary>
+    private const int ShareDivisor = 8;
+
+    /// <summary>Files that are about to be renamed or deleted make the disk look smaller, so a lower capacity counts only later.</summary>
+    private static readonly TimeSpan s_capacityPeriod = TimeSpan.FromSeconds(30);
+
     private long? _measuredAt;
     private DiskSpace _space;
     private long _freeBytes = -1;
+    private long _spentBytes;
+    private long _storeBytes;
+    private long _reclaimBytes;
+    private long _capacityBytes = long.MaxValue;
+    private (long Earlier, long Current, long StartedAt) _capacities;
 
+    /// <summary>How long a measurement is used if little is written.</summary>
     public TimeSpan Period { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>The free space as last measured. Null if it was never measured. Any thread can read it.</summary>
+    public Func<DiskUse>? MeasureUse { get; set; }
+
+    /// <summary>The free space as last measured. Null if it was never measured.</summary>
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
 
-    /// <summary>Whether less than twice the reserve was free at the last measurement. Any thread can read it.</summary>
-    public bool IsNearReserve => FreeBytes - SnapshotBytes < 2 * reserveBytes;
+    /// <summary>Whether less than twice the reserve was free at the last measurement.</summary>
+    public bool IsNearReserve => FreeBytes - KeptBytes < 2 * reserveBytes;
 
-    /// <summary>Space that counts as used, because no value file can be deleted before the next snapshot has been written.</summary>
+    /// <summary>Whether garbage takes space that is meant for a copy of the log.</summary>
+    public bool IsCrowded => FreeBytes - KeptBytes - LogBytes < 2 * reserveBytes;
+
+    /// <summary>The size of the newest snapshot, if no value file can be deleted before the next one has been written.</summary>
     public long SnapshotBytes { get; set; }
 
-    /// <summary>How much can be written before the disk <see cref="IsNearReserve"/>.</summary>
-    public long? RoomBytes => FreeBytes is { } free ? Math.Max(0, free - SnapshotBytes - (2 * reserveBytes)) : null;
+    /// <summary>The size of the snapshot that is arriving.</summary>
+    public long TransferBytes { get; set; }
+
+    /// <summary>The size that the log reaches between two snapshots, by the node's settings.</summary>
+    public long UsualLogBytes { get; set; }
+
+    /// <summary>The smallest <see cref="LimitBytes"/> of all members, as far as it is known.</summary>
+    public long ClusterLimitBytes { get; set; } = long.MaxValue;
+
+    /// <summary>Free space that counts as used, because freeing space needs it: for a snapshot, and for the values of one file.</summary>
+    public long KeptBytes => SnapshotBytes + Volatile.Read(ref _reclaimBytes);
+
+    /// <summary>The space that is set aside for the log.</summary>
+    public long LogBytes => Math.Min(UsualLogBytes, Volatile.Read(ref _capacityBytes) / ShareDivisor);
+
+    /// <summary>How much can be written before the disk <see cref="IsNearReserve"/>, or the store reaches the cluster's limit.</summary>
+    public long? RoomBytes =>
+        FreeBytes is { } free ? Math.Max(0, Math.Min(free - KeptBytes - (2 * reserveBytes), ClusterLimitBytes - _storeBytes)) : null;
+
+    /// <summary>
+    /// The largest store with which this node can still catch up, reclaim space and start a new era, which copies the log. A sixteenth is
+    /// left for garbage. On a disk that is too small for its settings, the store gets a quarter.
+    /// </summary>
+    public long LimitBytes => Volatile.Read(ref _capacityBytes) is var capacity and < UnlimitedBytes
+        ? Math.Max(
+            (capacity - (2 * reserveBytes) - (2 * LogBytes) - Volatile.Read(ref _reclaimBytes)) / 16 * 15,
+            Math.Max(0, capacity - reserveBytes) / 4)
+        : long.MaxValue;
+
+    /// <summary>Whether the disk is too small for the usual log, and these entries take half of the space that the log gets.</summary>
+    public bool IsLogTooLong(long sizeBytes) => LogBytes is var logBytes && logBytes < UsualLogBytes && sizeBytes > logBytes / 2;
+
+    /// <summary>Notes bytes that are about to be written. The disk is measured again before they can use up much of its room.</summary>
+    public void Spend(long bytes) => _spentBytes += bytes;
 
     public DiskSpace Measure()
     {
-        if (_measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period) return _space;
-        _measuredAt = time.GetTimestamp();
-        var freeBytes = files.GetFreeBytes(directory);
-        Volatile.Write(ref _freeBytes, freeBytes);
-        return _space = freeBytes - SnapshotBytes >= reserveBytes ? DiskSpace.Enough
+        var isFresh = _measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period;
+        if (isFresh && _spentBytes <= Math.Max(_freeBytes - KeptBytes - reserveBytes, reserveBytes / 2) / ShareDivisor) return _space;
+        (_measuredAt, _spentBytes) = (time.GetTimestamp(), 0);
+        var (use, freeBytes) = (MeasureUse?.Invoke() ?? default, files.GetFreeBytes(directory));
+        _storeBytes = use.StoreBytes;
+        UpdateCapacity(Math.Min(freeBytes, UnlimitedBytes) + use.OwnBytes + TransferBytes, _measuredAt.Value);
+        Volatile.Write(ref _reclaimBytes, Math.Min(use.FileBytes, _capacityBytes / ShareDivisor));
+        Volatile.Write(ref _freeBytes, Math.Max(0, freeBytes));
+        return _space = freeBytes - KeptBytes >= reserveBytes ? DiskSpace.Enough
             : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
+    }
+
+    private void UpdateCapacity(long bytes, long now)
+    {
+        if (time.GetElapsedTime(_capacities.StartedAt, now) >= s_capacityPeriod) _capacities = (_capacities.Current, 0, now);
+        _capacities.Current = Math.Max(_capacities.Current, bytes);
+        Volatile.Write(ref _capacityBytes, Math.Max(_capacities.Earlier, _capacities.Current));
     }
 }

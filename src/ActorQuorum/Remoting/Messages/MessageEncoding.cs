@@ -43,6 +43,7 @@ internal static partial class MessageEncoding
         ProcessorsRequest => "PW",
         ProcessorsReply => "PT",
         SpaceShortage => "SS",
+        DiskLimit => "DL",
         DigestRequest => "DW",
         DigestReply => "DT",
         DigestMismatch => "DR",
@@ -141,6 +142,7 @@ internal static partial class MessageEncoding
         "PW" => new ProcessorsRequest(Number(Parse(Wire.ProcessorsRequest.Parser, body).Number)),
         "PT" => FromWire(Parse(Wire.ProcessorsReply.Parser, body)),
         "SS" => new SpaceShortage((Shortage)Parse(Wire.SpaceShortage.Parser, body).Kind),
+        "DL" => new DiskLimit(Number(Parse(Wire.DiskLimit.Parser, body).Bytes)),
         "DW" => FromWire(Parse(Wire.DigestRequest.Parser, body)),
         "DT" => FromWire(Parse(Wire.DigestReply.Parser, body)),
         "DR" => new DigestMismatch(Number(Parse(Wire.DigestMismatch.Parser, body).Number)),
@@ -169,6 +171,7 @@ internal static partial class MessageEncoding
         ProcessorsRequest(var number) => new Wire.ProcessorsRequest { Number = (ulong)number },
         ProcessorsReply reply => new Wire.ProcessorsReply { Number = (ulong)reply.Number, Names = { reply.Names } },
         SpaceShortage(var kind) => new Wire.SpaceShortage { Kind = (uint)kind },
+        DiskLimit(var bytes) => new Wire.DiskLimit { Bytes = (ulong)bytes },
         DigestRequest m => new Wire.DigestRequest
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,

@@ -65,6 +65,9 @@ internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names
 /// </summary>
 internal sealed record SpaceShortage(Shortage Kind) : PeerMessage;
 
+/// <summary>The largest store that the sender's disk can hold. Sent every few seconds to members that support feature level 6.</summary>
+internal sealed record DiskLimit(long Bytes) : PeerMessage;
+
 /// <summary>The kind of space that a member lacks. The numbers are part of the wire format.</summary>
 internal enum Shortage
 {

@@ -15,6 +15,8 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     /// <summary>A file with more of its bytes in use is left alone. After a pass, garbage is at most a third of the used bytes.</summary>
     private const double MaxUsedShare = 0.75;
 
+    private const double MaxUsedShareIfUrgent = 15.0 / 16;
+
     /// <summary>The old files stay until the pass has ended, so it copies at most this part of the store, or four files.</summary>
     private const int StoreDivisor = 8;
     private const int MinFiles = 4;
@@ -24,9 +26,13 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     private Dictionary<int, ValueFile>? _files;
     private ValueScan _scan = new();
     private bool _isMoving;
+    private long _holdCount;
 
     /// <summary>The space to leave for the snapshot without which the emptied files cannot be deleted.</summary>
     public long SnapshotBytes { get; init; }
+
+    /// <summary>Whether the disk is so full that even a little garbage is worth copying a file.</summary>
+    public bool IsUrgent { get; init; }
 
     public bool IsFinished { get; private set; }
 
@@ -45,8 +51,11 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         {
             values.Writer.Seal();
             _files = values.Files.All.Where(file => file.State == ValueFileState.Sealed).ToDictionary(file => file.Number);
+            _holdCount = values.Files.HoldCount;
         }
 
+        // A received snapshot now refers to old files, and the scan may not see its state.
+        if (_holdCount != values.Files.HoldCount) _files.Clear();
         var spentBytes = _scan.Advance(getIndex(), budgetBytes, _isMoving ? Collect : Measure);
         if (values.Writer.TryWrite(_batch)) MovedBytes += _batch.Sum(item => item.Bytes.Length);
         else _files.Clear();
@@ -68,11 +77,13 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     {
         Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
         var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
-        var roomBytes = Math.Min(limit, (values.Files.GetFreeBytes() - values.Options.ReserveBytes - SnapshotBytes) / 2);
+        var freeBytes = values.Files.GetFreeBytes() - values.Options.ReserveBytes - SnapshotBytes;
+        var (roomBytes, isFirst) = (Math.Min(limit, freeBytes / 2), true);
         foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
         {
-            var isWanted = GetUsedShare(file) <= MaxUsedShare || file.SizeBytes < mergesBelowBytes;
-            if (isWanted && _usedBytes[file.Number] <= roomBytes) roomBytes -= _usedBytes[file.Number];
+            var isWanted = GetUsedShare(file) <= (IsUrgent ? MaxUsedShareIfUrgent : MaxUsedShare) || file.SizeBytes < mergesBelowBytes;
+            var fits = _usedBytes[file.Number] <= (IsUrgent && isFirst ? freeBytes : roomBytes);
+            if (isWanted && fits) (roomBytes, isFirst) = (roomBytes - _usedBytes[file.Number], false);
             else _files.Remove(file.Number);
         }
 

@@ -198,7 +198,7 @@ public sealed class SnapshotReceivingTests
         _rig.Ask(Second, offer).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         _rig.Tell(new SnapshotDecided(SnapshotRig.Metadata(9)));
         _rig.Disk.Crash(CrashMode.LoseUnsynced);
-        _rig.Disk.Bytes(_rig.Snapshots.GetPath(9)).ShouldBe(bytes);
+        ShouldHaveTheSnapshot(_rig);
     }
 
     /// <summary>
@@ -219,7 +219,7 @@ public sealed class SnapshotReceivingTests
         next.Ask(Second, Chunk(offer.Transfer, 0, bytes)).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         next.Tell(new SnapshotDecided(SnapshotRig.Metadata(9)));
         next.Disk.Crash(CrashMode.LoseUnsynced);
-        next.Disk.Bytes(next.Snapshots.GetPath(9)).ShouldBe(bytes);
+        ShouldHaveTheSnapshot(next);
     }
 
     [Fact]
@@ -231,6 +231,13 @@ public sealed class SnapshotReceivingTests
         _rig.Receive(Second, Chunk(Transfer, 10, new byte[10]));
         _rig.TakeSent().ShouldBeEmpty();
         _rig.Ask(Third, Chunk(Transfer, 10, new byte[10])).Offset.ShouldBe(20);
+    }
+
+    private static void ShouldHaveTheSnapshot(SnapshotActorRig rig)
+    {
+        var store = new KeyValueStore();
+        new SnapshotFiles(rig.Disk, SnapshotRig.Directory, SnapshotRig.ClusterId).Restore(store.BeginRestore, []).ShouldNotBeNull();
+        SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(SnapshotRig.Store(9)));
     }
 
     private static SnapshotOffer Offer(long sizeBytes, ulong transfer = Transfer) => new(transfer, 4, 9, 3, sizeBytes);

@@ -24,7 +24,7 @@ public sealed class NodeInstanceTests
         var roles = RoleScripts.Create(options.Roles, options.Name, options.ClusterName, time, NullLogger.Instance);
         var node = await NodeInstance.StartAsync(
             new(options, NullLoggerFactory.Instance, new(), roles) { Time = time },
-            () => { }, () => { }, isRestart: false, CancellationToken.None);
+            () => { }, () => { }, () => { }, isRestart: false, CancellationToken.None);
         time.PeriodicTimers.ShouldBe(1);
 
         if (fails)

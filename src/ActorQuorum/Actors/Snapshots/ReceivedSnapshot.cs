@@ -1,0 +1,102 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>
+/// Turns a complete transfer into a snapshot of this node, on the disk thread. Nothing takes effect before <see cref="Commit"/>.
+/// </summary>
+internal sealed class ReceivedSnapshot(NodeSetup node, SnapshotDisk disk, TransferRoom room, IncomingTransfer incoming) : IStateRestore
+{
+    private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
+    private ValueCopier? _values;
+    private IStateRestore? _restore;
+    private SnapshotReferences? _references;
+    private long _sizeBytes;
+
+    public SnapshotHeader Head { get; private set; } = null!;
+
+    /// <summary>False if the heap has no room for the new state next to the current one. The node must then restart to load it.</summary>
+    public bool IsLoaded => _restore is not null;
+
+    /// <summary>Whether the file has format 2 without needing it. It could then not serve as a backup.</summary>
+    public bool HasUnusedFormat => _references is { Files.Count: 0 };
+
+    /// <summary>Verifies and stores the snapshot. Returns why this node cannot use it although it is intact, or null.</summary>
+    /// <exception cref="SnapshotDamagedException">The transfer is damaged.</exception>
+    /// <exception cref="NewerFormatException">This release cannot read it.</exception>
+    /// <exception cref="DiskFullException">The disk has no room.</exception>
+    public string? Prepare()
+    {
+        using var reader = new SnapshotReader(incoming.File!, incoming.Path, withHash: true);
+        var (head, offer, current) = (reader.Header, incoming.Offer, node.View.State);
+        if (head.ClusterId != disk.Snapshots.ClusterId)
+            return $"it belongs to cluster {head.ClusterId:x16}, but this node belongs to cluster {disk.Snapshots.ClusterId:x16}";
+        if (head.Index != offer.Index || head.Term != offer.EntryTerm)
+            throw reader.Damaged($"it ends at entry {head.Index}, but was offered with entry {offer.Index}");
+        if (head.HasReferences) throw reader.Damaged("it refers to the value files of a data directory");
+
+        // Only complete and durable files are shared.
+        node.Store.Values?.Writer.Seal();
+        _values = node.Store.Values is { } values ? new(values, RequireRoom) : null;
+        var import = new SnapshotImport(reader, current.View.Index, _values, node.Store.Values?.Options.InlineBytes ?? 0);
+        import.ReadHead(node.Store.Commands.SupportedLevel);
+        Head = head with { HasReferences = import.HasReferences };
+        Write(import);
+        if (node.Reload is null || current.SizeBytes + import.RestoreBytes <= node.Options.Log.GetInstallBytes()) Load(current.View);
+        return null;
+    }
+
+    /// <summary>Once renamed, the snapshot takes effect even if the node crashes: recovery continues the log from it.</summary>
+    public void Commit() => disk.Snapshots.Commit(Head, _path, _sizeBytes, _references);
+
+    public void Abandon()
+    {
+        _restore?.Release();
+        _values?.Abandon();
+        disk.Snapshots.Files.Delete(_path);
+    }
+
+    void IStateRestore.Read(ISnapshotSource source) => throw new NotSupportedException();
+
+    public void Install() => _restore!.Install();
+
+    public void Release()
+    {
+        _restore!.Release();
+        _values?.Release();
+    }
+
+    private void Write(SnapshotImport import)
+    {
+        using var writer = new SnapshotWriter(disk.Snapshots.Files.Open(_path, create: true), Head);
+        var (checkedBytes, flushedBytes) = (writer.FileBytes, 0L);
+        _references = import.CopyTo(writer, () =>
+        {
+            if (writer.FileBytes == checkedBytes) return;
+            RequireRoom(SnapshotFormat.BlockBytes);
+            if ((checkedBytes = writer.FileBytes) - flushedBytes < SnapshotDisk.FlushBytes) return;
+            writer.Flush();
+            flushedBytes = checkedBytes;
+        });
+        writer.Complete();
+        writer.Flush();
+        _sizeBytes = writer.FileBytes;
+    }
+
+    private void Load(KeyValueView current)
+    {
+        _restore = node.Store.BeginRestore(current);
+        using var reader = new SnapshotReader(disk.Snapshots.Files.OpenRead(_path), _path, withHash: false);
+        SnapshotFile.ReadState(reader, _restore, node.Store.Values, []);
+    }
+
+    /// <summary>Like a snapshot that the node takes, this one may use half of the reserve.</summary>
+    private void RequireRoom(long bytes)
+    {
+        if (!room.TryMake(incoming, bytes + (node.Options.Log.ReserveBytes / 2))) throw new DiskFullException(_path);
+    }
+}

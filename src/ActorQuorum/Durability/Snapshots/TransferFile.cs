@@ -1,0 +1,107 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+/// <summary>
+/// The bytes of a snapshot that arrives from the leader, in several <c>.part</c> files. It can be read only once, because reading deletes
+/// each part that it has passed. So the snapshot and the files that are made from it never take twice the space.
+/// This class is not thread-safe.
+/// </summary>
+internal sealed class TransferFile : IFile
+{
+    private readonly SnapshotFiles _snapshots;
+    private readonly ulong _transfer;
+    private readonly long _partBytes;
+    private readonly List<(string Path, long Start, long End)> _parts = [];
+    private IFile? _writing;
+    private (string Path, IFile File)? _reading;
+
+    /// <summary>Continues after the parts that an earlier attempt has left, and deletes those of other transfers.</summary>
+    public TransferFile(SnapshotFiles snapshots, ulong transfer, long partBytes)
+    {
+        (_snapshots, _transfer, _partBytes) = (snapshots, transfer, partBytes);
+        var existing = Files.List(snapshots.Directory).Select(name => Path.Combine(snapshots.Directory, name)).ToHashSet();
+        for (var path = GetPath(0); existing.Remove(path); path = GetPath(Length))
+        {
+            using var part = Files.OpenRead(path);
+            _parts.Add((path, Length, Length += part.Length));
+        }
+
+        snapshots.DeleteParts(except: _parts.Select(part => part.Path).ToHashSet());
+        if (_parts.Count == 0) _parts.Add((GetPath(0), 0, 0));
+        _writing = Files.Open(_parts[^1].Path, create: true);
+    }
+
+    public long Length { get; private set; }
+
+    private IFileSystem Files => _snapshots.Files;
+
+    public void Append(ReadOnlySpan<byte> bytes)
+    {
+        if (_writing!.Length >= _partBytes)
+        {
+            _writing.Flush();
+            _writing.Dispose();
+            _parts.Add((GetPath(Length), Length, Length));
+            _writing = Files.Open(_parts[^1].Path, create: true);
+        }
+
+        _writing.Append(bytes);
+        _parts[^1] = _parts[^1] with { End = Length += bytes.Length };
+    }
+
+    public void Flush() => _writing!.Flush();
+
+    /// <summary>Reads must go forward. Only the header, at offset zero, can be read again.</summary>
+    public int Read(long offset, Span<byte> into)
+    {
+        _writing?.Dispose();
+        _writing = null;
+        var count = 0;
+        foreach (var (path, start, end) in _parts)
+        {
+            if (count == into.Length || offset + count < start) break;
+            if (offset + count < end) count += Open(path).Read(offset + count - start, into[count..]);
+        }
+
+        if (offset > 0) DeleteUpTo(offset + count);
+        return count;
+    }
+
+    public void Delete()
+    {
+        Dispose();
+        DeleteUpTo(long.MaxValue);
+    }
+
+    public void Preallocate(int bytes) => throw new NotSupportedException();
+
+    public void Trim() => throw new NotSupportedException();
+
+    /// <summary>Closes the files. The parts that were not read stay, so that the transfer can resume.</summary>
+    public void Dispose()
+    {
+        _writing?.Dispose();
+        _reading?.File.Dispose();
+        (_writing, _reading) = (null, null);
+    }
+
+    private string GetPath(long offset) => _snapshots.GetPartPath(_transfer, offset == 0 ? "" : $"-{offset:x}");
+
+    private IFile Open(string path)
+    {
+        if (_reading is { } reading && reading.Path == path) return reading.File;
+        Dispose();
+        _reading = (path, Files.OpenRead(path));
+        return _reading.Value.File;
+    }
+
+    private void DeleteUpTo(long offset)
+    {
+        for (; _parts is [var (path, _, end), ..] && end <= offset; _parts.RemoveAt(0))
+        {
+            if (_reading?.Path == path) Dispose();
+            Files.Delete(path);
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using System.Buffers;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Values;
+
+/// <summary>
+/// Puts the values of a snapshot that is being written into value files. It knows a value's location before the bytes are written, so the
+/// snapshot can refer to it at once. No file that the snapshot needs is reclaimed until <see cref="Release"/>.
+/// This class is not thread-safe.
+/// </summary>
+/// <param name="store">The store that gets the files.</param>
+/// <param name="requireRoom">Called with the size of each write. It throws <see cref="DiskFullException"/> to refuse it.</param>
+internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
+{
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+    private readonly List<ValueFile> _created = [];
+    private readonly HashSet<ValueFile> _shared = [];
+    private ValueFile? _file;
+    private long _fileLimit;
+    private long _unflushedBytes;
+
+    public ValueReference Add(ReadOnlySpan<byte> value)
+    {
+        if (_file is null)
+        {
+            _fileLimit = store.GetFileLimit();
+            _created.Add(_file = store.Files.Create());
+        }
+
+        var offset = _file.SizeBytes + _buffer.WrittenCount;
+        var reference = new ValueReference(store, ValueFiles.ToLocation(_file.Number, offset), value.Length, Crc32C.Append(0, value));
+        _buffer.Write(value);
+        if (offset + value.Length >= _fileLimit) Complete();
+        else if (_buffer.WrittenCount >= store.Options.BatchBytes) Write();
+        return reference;
+    }
+
+    /// <summary>Returns true if a complete file has exactly these bytes at the reference. The file then stays.</summary>
+    public bool TryShare(ValueReference known, ReadOnlySpan<byte> value)
+    {
+        if (known.Length != value.Length || store.Files.Find(ValueFiles.GetNumber(known.Location)) is not { } file) return false;
+        if (file.State != ValueFileState.Sealed && !_shared.Contains(file)) return false;
+        var buffer = ArrayPool<byte>.Shared.Rent(value.Length);
+        var stored = buffer.AsSpan(0, value.Length);
+        var isEqual = store.Files.Read(known.Location, known.Crc, stored) is null && stored.SequenceEqual(value);
+        ArrayPool<byte>.Shared.Return(buffer);
+        if (isEqual && _shared.Add(file)) store.Files.Hold(file);
+        return isEqual;
+    }
+
+    /// <summary>Makes all values durable.</summary>
+    public void Complete()
+    {
+        if (_file is null) return;
+        Write();
+        _file.Writing!.Flush();
+        _file.EndWriting();
+        (_file, _unflushedBytes) = (null, 0);
+    }
+
+    /// <summary>Lets the files be reclaimed. The published state must reach all of their values that are still needed.</summary>
+    public void Release()
+    {
+        foreach (var file in _created.Concat(_shared)) file.State = ValueFileState.Sealed;
+        _created.Clear();
+        _shared.Clear();
+    }
+
+    /// <summary>Deletes the new files, because their snapshot will not be used.</summary>
+    public void Abandon()
+    {
+        foreach (var file in _created) store.Files.Delete(file);
+        Release();
+    }
+
+    private void Write()
+    {
+        requireRoom(_buffer.WrittenCount);
+        _file!.Writing!.Append(_buffer.WrittenSpan);
+        _file.SizeBytes += _buffer.WrittenCount;
+        _unflushedBytes += _buffer.WrittenCount;
+        _buffer.ResetWrittenCount();
+        if (_unflushedBytes < ValueWriter.FlushBytes) return;
+        _file.Writing.Flush();
+        _unflushedBytes = 0;
+    }
+}

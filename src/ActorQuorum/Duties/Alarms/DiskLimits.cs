@@ -1,0 +1,136 @@
+using ActorQuorum.Duties.Members;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// Keeps the store small enough for the smallest disk of the cluster (docs/values.md, "The size of the disk"). Each member tells all others
+/// its <see cref="DiskGauge.LimitBytes"/>, so that a later leader also knows the limit of a member that is down.
+/// </summary>
+internal sealed class DiskLimits(DutyContext context)
+{
+    private const int WarningPercent = 80;
+
+    private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_reportLifetime = 3 * s_reportPeriod;
+
+    private static readonly Hold s_wait = new(
+        QuorumError.Overloaded,
+        "overloaded: a disk is nearly full, so the leader applies earlier writes first; retry, or send fewer at a time",
+        CanWait: true);
+
+    private readonly NodeSetup _node = context.Node;
+    private readonly Dictionary<MemberId, Report> _reports = [];
+    private readonly Dictionary<MemberId, TimeSpan> _nextReports = [];
+    private (MemberId Member, long Bytes, bool IsSilent) _others = (MemberId.None, long.MaxValue, false);
+    private TimeSpan _nextMeasurement;
+
+    /// <summary>The admitted commands that may not be applied yet, in two groups. Each has its expected last index.</summary>
+    private (long Bytes, long LastIndex) _older;
+    private (long Bytes, long LastIndex) _newer;
+
+    public bool IsOwnReached => FootprintBytes >= OwnBytes;
+
+    public bool IsReached => FootprintBytes >= LimitBytes;
+
+    private long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
+
+    private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
+
+    private long LimitBytes => Math.Min(OwnBytes, _others.Bytes);
+
+    /// <summary>Reserves space for a command. It waits if it would not fit together with those that are not applied yet.</summary>
+    public Hold? Reserve(ReadOnlyMemory<byte> command)
+    {
+        var appliedIndex = context.State.AppliedIndex;
+        if (appliedIndex >= _newer.LastIndex) _newer.Bytes = 0;
+        if (appliedIndex >= _older.LastIndex) (_older, _newer.Bytes) = (_newer, 0);
+        var (pendingBytes, roomBytes) = (_older.Bytes + _newer.Bytes, LimitBytes - FootprintBytes);
+
+        // A command is written twice. It may use half of the reserve, because the disk is measured again before the next one.
+        if (_node.Disk is { FreeBytes: { } freeBytes })
+            roomBytes = Math.Min(roomBytes, (freeBytes - (_node.Options.Log.ReserveBytes / 2)) / 2);
+        if (pendingBytes > 0 && pendingBytes + command.Length > roomBytes && RequestCost.NeedsSpace(command)) return s_wait;
+        _newer = (_newer.Bytes + command.Length, Math.Max(_newer.LastIndex, _node.View.Core.LastIndex) + 1);
+        return null;
+    }
+
+    /// <summary>Ends the reservations of commands that were refused later, and never reached the log.</summary>
+    public void ForgetRefused()
+    {
+        if (context.State.AppliedIndex >= _node.View.Core.LastIndex) (_older, _newer) = (default, default);
+    }
+
+    /// <summary>
+    /// For the time that a member is down, its highest limit counts, because other files may have filled its disk before it was stopped. A
+    /// limit that the store had already exceeded cannot be kept, so stopping such a member ends the refusals.
+    /// </summary>
+    public void OnReport(MemberId from, long bytes)
+    {
+        var highest = _reports.GetValueOrDefault(from).HighestBytes;
+        _reports[from] = new(bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
+        FindSmallest();
+    }
+
+    /// <summary>Called once a second.</summary>
+    public void Update()
+    {
+        FindSmallest();
+        if (_node.Disk is not { } disk) return;
+        UpdateProblem(disk);
+        if (disk.LimitBytes is not (< long.MaxValue and var limitBytes)) return;
+        if (context.Now >= _nextMeasurement)
+        {
+            _nextMeasurement = context.Now + s_reportPeriod;
+            context.Tell(new MeasureSpace());
+        }
+
+        foreach (var member in context.MemberIds)
+        {
+            var isDue = member != _node.Self && context.Now >= _nextReports.GetValueOrDefault(member);
+            if (isDue && _node.GetSupportedLevel(member) >= FeatureLevel.LostValues && _node.Peers.Send(member, new DiskLimit(limitBytes)))
+                _nextReports[member] = context.Now + s_reportPeriod;
+        }
+    }
+
+    public string DescribeReached()
+    {
+        var (member, bytes, isSilent) = OwnBytes <= _others.Bytes ? (_node.Self, OwnBytes, false) : _others;
+        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} has room for {bytes}; "
+            + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
+    }
+
+    private void FindSmallest()
+    {
+        _others = (MemberId.None, long.MaxValue, false);
+        foreach (var (member, report) in _reports.OrderBy(report => report.Key).ToList())
+        {
+            var isSilent = context.Now - report.ReceivedAt > s_reportLifetime;
+            if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
+            else if ((isSilent ? report.HighestBytes : report.Bytes) is { } bytes && bytes < _others.Bytes)
+                _others = (member, bytes, isSilent);
+        }
+
+        _node.Disk?.ClusterLimitBytes = LimitBytes;
+    }
+
+    private void UpdateProblem(DiskGauge disk)
+    {
+        var percent = 100.0 * FootprintBytes / Math.Max(1, disk.LimitBytes);
+        var description = disk.IsNearReserve ? $"The disk of {_node.Name} has only {disk.FreeBytes >> 20} MiB free."
+            : percent >= WarningPercent ? $"The store takes {percent:0} % of the room for it on the disk of {_node.Name}."
+            : null;
+        if (description is null) _node.View.Problems.Clear(ProblemKind.DiskNearlyFull);
+        else
+            _node.View.Problems.Set(new(
+                ProblemKind.DiskNearlyFull, $"{description} The cluster refuses puts when that disk is full.",
+                "Delete keys and compact, remove other files from the disk, or enlarge it."));
+    }
+
+    private readonly record struct Report(long Bytes, long? HighestBytes, TimeSpan ReceivedAt);
+}
