@@ -34,7 +34,12 @@ public sealed class AdviceTests
         await newcomer.Start().WaitForOutputAsync("restart it with --join");
         await newcomer.KillAsync();
         var refused = await CliProcess.RunAsync(newcomer.Start("--join", founder.ClientAddress));
-        await SucceedAsync(Follow(refused.Errors.Split("Add it first: ")[1]));
+
+        // The operator mistypes its peer address.
+        var mistyped = cluster.CreateNewcomer().PeerAddress;
+        await SucceedAsync(Follow(refused.Errors.Split("Add it first: ")[1].Replace(newcomer.PeerAddress, mistyped)));
+        refused = await CliProcess.RunAsync(newcomer.Start("--join", founder.ClientAddress));
+        await SucceedAsync(Follow(refused.Errors.Split("or run: ")[1]));
         newcomer.Start("--join", founder.ClientAddress);
         await Eventually.HoldsAsync("n2 has the data", async () => await newcomer.GetAsync("k") == "v", cluster.Describe);
     }
