@@ -31,6 +31,7 @@ internal static class Shortcuts
         ["imported values reclaimed before their snapshot is installed"] = 11,
         ["keep-alive answered before the leadership is confirmed"] = 6,
         ["keep-alive answered while the log gives the lease less time"] = 7,
+        ["leadership handed to an equal priority"] = 90,
         ["lease renewed after its expiry was proposed"] = 25,
         ["level raised without a member that cannot be reached"] = 4,
         ["level raised without an older member"] = 10,
