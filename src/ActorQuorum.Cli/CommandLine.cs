@@ -43,6 +43,7 @@ internal static class CommandLine
         ("solo", SoloCommand.Build),
         ("reset", ResetCommand.Build),
         ("recover", SoloCommand.BuildRecover),
+        ("give-up", GiveUpCommand.Build),
         ("certs", CertsCommand.Build),
         ("bench", BenchCommand.Build),
         ("simulate", SimulateCommand.Build),

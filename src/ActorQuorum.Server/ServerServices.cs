@@ -71,6 +71,7 @@ internal sealed class ServerServices : IDisposable
         _overview = new(node, access, time, isEmbedded: isTls is null);
         Add(_overview, Dashboard.Wire.Overview.BindService);
         Add(new SoloService(node), Solo.Wire.Solo.BindService);
+        Add(new LostKeyService(node), Solo.Wire.LostKeys.BindService);
         var health = new HealthService(new(node, drain), drain, time);
         Map(health, health);
         AddGrpc(messageLimitBytes);

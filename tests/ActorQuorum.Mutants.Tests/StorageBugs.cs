@@ -37,6 +37,11 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
                 "")),
         new("new segment started before the previous segment is flushed",
             new Edit(Log, "AppendBuffer(); TrimAndFlush(); long closedBytes", "AppendBuffer(); long closedBytes")),
+        new("batch written to a deleted segment",
+            new Edit("src/ActorQuorum/Durability/Log/WriteAheadLog.cs", "CheckSegment(); BeginBatch();", "BeginBatch();"))
+        {
+            Nodes = 3, Seconds = 10, Faults = ["LoseFiles"],
+        },
         new("directory not flushed after a rename", new Edit(Segment, "files.FlushDirectory(directory); return", "return")),
         new("segment renamed before it is flushed", new Edit(Segment, "file.Append(bytes); file.Flush();", "file.Append(bytes);")),
     ];

@@ -51,6 +51,9 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: which write sessions and idempotency keys have expired.</summary>
     ForgetWrites = 15,
 
+    /// <summary>An operator's command: the values that no member has any more.</summary>
+    GiveUpValues = 16,
+
     /// <summary>A query that only the leader can answer: etcd's LeaseKeepAliveRequest.</summary>
     LeaseKeepAlive = 20,
 

@@ -29,6 +29,8 @@ internal static class EndpointServices
 
         public Solo.SoloClient Solo => new(node.Calls);
 
+        public LostKeys.LostKeysClient LostKeys => new(node.Calls);
+
         public Server.Etcd.Wire.Auth.AuthClient Auth => new(node.Calls);
     }
 }

@@ -31,6 +31,7 @@ internal sealed class HostedApi : IDisposable
     [
         ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, DebugReflection.Descriptor,
         SoloReflection.Descriptor, OverviewReflection.Descriptor, WriteServiceReflection.Descriptor, HealthReflection.Descriptor,
+        LostKeysReflection.Descriptor,
     ];
 
     private readonly IServiceProvider _services;

@@ -107,7 +107,7 @@ public sealed partial class SimulatedCluster
         get
         {
             var hasChanged = Coverage.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsOutOfService);
-            if (HasDamage || Members.Any(IsOutdated)) return false;
+            if (HasDamage || Members.Any(IsOutdated) || _nodes.Exists(node => node.HasLostFiles)) return false;
             if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
             return Leader is { } leader && IsSettled && leader.Core.Membership.Voters.Length > 2
                 && leader.Core.Membership.Members.All(

@@ -14,6 +14,9 @@ public sealed partial class SimulatedNode
     /// <summary>The last durable index before an older copy replaced the data directory; otherwise zero.</summary>
     private long _forgottenIndex;
 
+    /// <summary>Whether files were deleted under the running node, and its disk has not been replaced yet.</summary>
+    internal bool HasLostFiles { get; set; }
+
     /// <summary>Whether the data directory came from a copy.</summary>
     internal bool IsOnOldCopy { get; private set; }
 

@@ -55,6 +55,14 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void Truncate(string path, long length) => _names[path].Truncate(length);
 
+    /// <summary>Deletes a file behind the back of the node. Its open handles still work.</summary>
+    public DiskContent Unlink(string path)
+    {
+        _names.Remove(path, out var content);
+        _durableNames.Remove(path);
+        return content!;
+    }
+
     public IReadOnlyList<(string Path, int Length)> FilesUnder(string directory) =>
         [.. _names.Where(name => Path.GetDirectoryName(name.Key) == directory).Select(name => (name.Key, name.Value.Length))];
 
@@ -233,6 +241,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         private bool _isClosed;
 
         public long Length => content.Length;
+
+        public string? FindChange() => disk._names.GetValueOrDefault(path) == content ? null : FileChange.Missing;
 
         public void Append(ReadOnlySpan<byte> bytes)
         {

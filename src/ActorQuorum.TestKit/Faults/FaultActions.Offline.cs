@@ -8,6 +8,14 @@ internal sealed partial class FaultActions
 {
     private const int CrashModes = 5;
     private readonly List<SoloRun> _soloRuns = [];
+    private FileLossFault? _fileLoss;
+
+    private void LoseFiles(SimulatedNode node, TimeSpan duration)
+    {
+        if (!MayLoseDisk(node) || !node.IsDurable) return;
+        _fileLoss = new(cluster, random, after, this, node);
+        if (_fileLoss.TryBegin(duration)) _down.Add(node.Number);
+    }
 
     /// <summary>Resets the disk. The node rejoins under its old name and never forms a new cluster.</summary>
     private void Reset(SimulatedNode node, TimeSpan duration)

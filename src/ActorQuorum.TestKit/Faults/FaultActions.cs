@@ -68,6 +68,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.StraySnapshot: new StraySnapshotFault(cluster, random, after, this).Begin(node, duration); break;
             case FaultKind.StalledActor: new StalledActorFault(cluster, random, after).Begin(node, duration); break;
             case FaultKind.DamageValues: new ValueDamageFault(cluster, random, after, this, node).Begin(duration); break;
+            case FaultKind.LoseFiles: LoseFiles(node, duration); break;
             case FaultKind.InterruptedReclaim: InterruptReclaim(node, cluster.Now + duration, duration); break;
             default: throw new ArgumentOutOfRangeException(nameof(fault), fault, "no such fault");
         }
@@ -77,6 +78,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     {
         cluster.Heal();
         EndSoloRuns();
+        _fileLoss?.End();
         foreach (var node in cluster.Nodes)
         {
             node.DiskLatency = DiskLatency.Fast;

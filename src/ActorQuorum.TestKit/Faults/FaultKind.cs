@@ -120,4 +120,10 @@ public enum FaultKind
 
     /// <summary>A machine loses power while its node reclaims the space of compacted values.</summary>
     InterruptedReclaim,
+
+    /// <summary>
+    /// Log files of a running node are deleted. The node must stop before it writes more, and its disk is then replaced. The same
+    /// restrictions apply as for <see cref="Wipe"/>, and it never happens in runs with membership changes.
+    /// </summary>
+    LoseFiles,
 }

@@ -70,7 +70,8 @@ public sealed partial class Nemesis
     }
 
     private static bool LosesDisk(FaultKind fault) =>
-        fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo or FaultKind.OldCopy or FaultKind.Restore;
+        fault is FaultKind.Wipe or FaultKind.DamageLog or FaultKind.Reset or FaultKind.Solo or FaultKind.OldCopy or FaultKind.Restore
+            or FaultKind.LoseFiles;
 
     private FaultKind RandomFault()
     {

@@ -64,7 +64,7 @@ internal sealed class ClockActor(NodeContext context) : TurnActor(context, int.M
             _context.Storage.Tell(NodeTick.Instance);
         }
 
-        if (_context.AreSnapshotsBusy)
+        if (_context.AreSnapshotsBusy || _context.Now >= _context.SnapshotsDueAt)
         {
             _context.AreSnapshotsBusy = false;
             _context.Snapshots.Tell(NodeTick.Instance);

@@ -11,6 +11,7 @@ namespace ActorQuorum.Actors;
 internal sealed class NodeContext(ActorSystem system, TimeProvider time, NodeLifetime lifetime, Func<string, IDiskThread> startDisk)
 {
     private readonly long _started = time.GetTimestamp();
+    private long _snapshotsDueAt = long.MaxValue;
     private volatile bool _isStorageBusy;
     private volatile bool _areSnapshotsBusy;
     private volatile bool _areValuesBeingWritten;
@@ -46,6 +47,13 @@ internal sealed class NodeContext(ActorSystem system, TimeProvider time, NodeLif
 
     /// <summary>The same for the SnapshotActor.</summary>
     public bool AreSnapshotsBusy { get => _areSnapshotsBusy; set => _areSnapshotsBusy = value; }
+
+    /// <summary>When the SnapshotActor wants a tick although it is idle.</summary>
+    public TimeSpan SnapshotsDueAt
+    {
+        get => new(Volatile.Read(ref _snapshotsDueAt));
+        set => Volatile.Write(ref _snapshotsDueAt, value.Ticks);
+    }
 
     /// <summary>Whether the SnapshotActor knows that new values are waiting. The StorageActor sets it when it wakes that actor.</summary>
     public bool AreValuesBeingWritten

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.Actors;
 
@@ -40,3 +41,6 @@ internal sealed record ValuesMoved
 
 /// <summary>An applied entry cannot be read from the log, so a snapshot must replace it.</summary>
 internal sealed record SnapshotNeeded(long Index);
+
+/// <summary>The commands in the log that refuse an earlier entry, and that the state machine has not reached yet.</summary>
+internal sealed record GiveUpsChanged(ImmutableArray<LoggedGiveUp> Logged);

@@ -142,6 +142,13 @@ internal sealed class DataDirectory : IDisposable
         : "Set the right node.data-dir, or restore the cluster id and members from the first start. "
             + "After `aq snapshot restore`, use the same names as for that command.";
 
+    /// <exception cref="FileLostException">Another process could lock the directory.</exception>
+    public void ThrowIfUnlocked()
+    {
+        if ((_lock as INamedFile)?.FindChange() is { } change)
+            throw new FileLostException(Path.Combine(Root, DirectoryLock.LockName), change);
+    }
+
     public void Dispose() => _lock.Dispose();
 
     private void DeleteOtherEras(IFileSystem files) => EraDirectories.DeleteOthers(files, Root, Identity.Era);

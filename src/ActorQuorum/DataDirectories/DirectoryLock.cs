@@ -7,7 +7,7 @@ namespace ActorQuorum.DataDirectories;
 /// <summary>Keeps two processes from using the same data directory.</summary>
 internal static class DirectoryLock
 {
-    private const string LockName = "lock";
+    public const string LockName = "lock";
     private const string HolderName = "holder";
     private const int HolderBytes = 16;
 

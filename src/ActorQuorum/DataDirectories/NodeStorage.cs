@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
@@ -6,6 +7,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.DataDirectories;
 
@@ -47,6 +49,14 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>Null for an in-memory node.</summary>
     public ValueStore? Values { get; private init; }
 
+    /// <summary>Null for an in-memory node.</summary>
+    public DirectoryGuard? Guard { get; private init; }
+
+    public CheckTimes Checks { get; set; } = new(new MemoryFiles(), null);
+
+    /// <summary>The commands in the recovered log that refuse an earlier entry.</summary>
+    public ImmutableArray<LoggedGiveUp> GiveUps { get; private set; } = [];
+
     /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
 
@@ -67,6 +77,8 @@ internal sealed class NodeStorage : IDisposable
         if (options.Storage == StorageKind.Memory)
             return new(identity.ClusterId, newIncarnation(), DurableState.Empty, new MemoryLog(), null) { IsReset = isReplaced };
         var self = identity.Self;
+        var losses = LossNote.Read(files, options.DataDirectory);
+        foreach (var loss in losses) loss.ThrowIfFounding(files, options.DataDirectory, identity);
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
         try
         {
@@ -74,6 +86,8 @@ internal sealed class NodeStorage : IDisposable
             var storage = Open(files, directory, options.Log, machine, progress: progress);
             progress?.IsReading = false;
             ThrowIfProcessorMissing(storage, directory, self.Name, machine);
+            storage.TakeNotes(files, directory, losses);
+            storage.GiveUps = [.. storage.ReadNotableEntries().Select(LoggedGiveUp.From).OfType<LoggedGiveUp>()];
             storage.NameFounders(identity);
             if (EtcdDirectory.Find(files, directory.Root, self.Name) is { } etcd)
                 storage.Notes = [.. storage.Notes, $"{etcd} holds the data of etcd, which this node does not use."];
@@ -113,7 +127,7 @@ internal sealed class NodeStorage : IDisposable
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
                 IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes,
-                LastNotableIndex = group.LastNotableIndex,
+                LastNotableIndex = group.LastNotableIndex, Guard = new(files, directory, log), Checks = new(files, directory.Root),
             };
         }
         catch
@@ -127,7 +141,7 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>Returns the recovered entries after an index, with their commands.</summary>
     public IEnumerable<Entry> ReadEntries(long after) => StoredLog.Load(Log, Durable.Entries.SkipWhile(entry => entry.Index <= after));
 
-    /// <summary>Returns the entries after the snapshot, as far as the last one that changes users or needs a processor.</summary>
+    /// <summary>Returns the entries after the snapshot, up to the last that changes users, needs a processor or gives up values.</summary>
     public IEnumerable<Entry> ReadNotableEntries() =>
         LastNotableIndex > Durable.Snapshot.Index
             ? ReadEntries(Durable.Snapshot.Index).TakeWhile(entry => entry.Index <= LastNotableIndex)
@@ -148,6 +162,25 @@ internal sealed class NodeStorage : IDisposable
             + $"Without them, the state of {name} would differ from the other members. "
             + "Start it with the same build as the others. If they no longer have the processor, "
             + "reset this node, so that it copies their state.");
+    }
+
+    /// <summary>Reports that an earlier process has lost its files, unless this directory is an older copy of them.</summary>
+    private void TakeNotes(IFileSystem files, DataDirectory directory, List<LossNote> losses)
+    {
+        try
+        {
+            foreach (var loss in losses) loss.ThrowIfForgotten(directory.Root, Incarnation, Durable);
+            foreach (var loss in losses) files.Delete(loss.Path);
+        }
+        catch
+        {
+            Log.Dispose();
+            Values!.Dispose();
+            throw;
+        }
+
+        var next = RecoveredIndex == 0 ? "It starts without data." : $"It starts with the entries up to {RecoveredIndex}.";
+        Notes = [.. Notes, .. losses.Select(loss => $"stopped before this start. {loss.Text} {next}")];
     }
 
     /// <summary>

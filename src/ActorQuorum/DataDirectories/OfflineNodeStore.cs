@@ -6,6 +6,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.DataDirectories;
@@ -86,11 +87,13 @@ internal sealed class OfflineNodeStore : IDisposable
     /// keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term continue
     /// at <see cref="FreshNumbers"/>.
     /// </summary>
+    /// <remarks>Lost values stay lost, so that the log has the same effect as before. Its last entries give up the chosen ones.</remarks>
     /// <returns>The new identity.</returns>
     /// <exception cref="DataDirectoryException">
-    /// The directory has no entries, a value is damaged, or the disk has no room for a copy of the data. Nothing was changed.
+    /// The directory has no entries, or the disk has no room for a copy of the data. Nothing was changed.
     /// </exception>
-    public IdentityFile MakeSolo(StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now)
+    public IdentityFile MakeSolo(
+        StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now, IEnumerable<LostKey>? givenUp = null)
     {
         if (stored.LastIndex == 0)
             throw new DataDirectoryException(
@@ -103,9 +106,11 @@ internal sealed class OfflineNodeStore : IDisposable
             IsReset = false,
         };
         ReadOnlyMemory<byte> skip = SkipCommand.Encode(new FreshNumbers(now).Revision);
+        var values = (givenUp ?? []).Select(key => (key.Version.Key, key.Version.ModRevision));
+        var giveUps = GiveUpCommand.Split(GiveUpCommand.WhenNeeded, values).Select(command => command.Encode());
         try
         {
-            MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip]);
+            MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. giveUps]);
             return identity;
         }
         catch (ValueUnavailableException failure)
@@ -146,7 +151,8 @@ internal sealed class OfflineNodeStore : IDisposable
         // The skip is a command, because the revision is known only after the log is applied, which may need the program's processors.
         // The only member runs this release, so it can raise the level without a leader.
         (long index, long term) = (soloState.LastIndex, soloState.State.Term);
-        int level = CommandSet.Current.Levels[CommandKind.SkipRevisions];
+        commands = [.. commands];
+        int level = commands.Select(CommandSet.Current.GetLevel).Append(CommandSet.Current.Levels[CommandKind.SkipRevisions]).Max();
         Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
         IEnumerable<Entry> rest = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
         soloState = soloState with { Entries = [.. soloState.Entries, raise, .. rest] };
@@ -171,6 +177,26 @@ internal sealed class OfflineNodeStore : IDisposable
 
         /// <summary>When the backup was saved. Null for the state of a data directory.</summary>
         public DateTimeOffset? SavedAt { get; init; }
+
+        /// <summary>Reads all values of the snapshot, and returns the keys that have damaged ones.</summary>
+        public List<LostKey> FindLostKeys()
+        {
+            var (view, scan, lost) = (Snapshot.View, new ValueScan(), new List<StoredValue>());
+            scan.Advance(view.Index, long.MaxValue, (version, _) =>
+            {
+                try
+                {
+                    version.Read(keeps: false);
+                }
+                catch (ValueUnavailableException)
+                {
+                    lost.Add(version);
+                }
+
+                return 0;
+            });
+            return LostKey.Group(view, lost);
+        }
 
         /// <summary>Returns the first term of a cluster that is created from this state at the given time.</summary>
         public long GetNewTerm(DateTimeOffset now) => new FreshNumbers(now, SavedAt).Term.ApplyTo(Math.Max(Term, LastTerm));

@@ -25,7 +25,8 @@ internal static class StoredLog
             Incarnation = identity.Incarnation,
             SegmentSizeBytes = options.SegmentSizeBytes,
             MemoryBytes = options.LogMemoryBytes,
-            IsNotable = static command => command is [_, (byte)CommandKind.Auth or (byte)CommandKind.Process, ..],
+            IsNotable = static command =>
+                command is [_, (byte)CommandKind.Auth or (byte)CommandKind.Process or (byte)CommandKind.GiveUpValues, ..],
         }, out var recovered);
         notes.AddRange(recovered.Notes);
         group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);

@@ -25,6 +25,9 @@ internal sealed class DutyContext(NodeSetup node, Func<TimeSpan> now, Action<obj
 
     public TimeSpan Now => now();
 
+    /// <summary>The wall clock. Use it only for what must outlast the process.</summary>
+    public TimeProvider Clock { get; init; } = TimeProvider.System;
+
     public PublishedState State => node.View.State;
 
     /// <summary>

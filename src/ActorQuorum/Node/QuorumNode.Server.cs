@@ -14,6 +14,8 @@ public sealed partial class QuorumNode : IServedNode
 {
     internal NodeProblems Problems => _instance.Actors.View.Problems;
 
+    internal LostKeys LostKeys => new(this, _instance.Actors.Setup, _services.Time);
+
     AuthState IServedNode.Auth => _instance.Auth;
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;

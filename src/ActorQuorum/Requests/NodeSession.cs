@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.Requests;
 
@@ -28,7 +29,9 @@ internal sealed class NodeSession(NodeSetup node, PendingRequests pending)
     {
         if (request is not { Kind: RequestKind.Command, IsForwarded: false, Numbered.IsEmpty: true }) return true;
         var state = node.View.State;
-        if (WriteEnvelope.Open(request.Payload, out _).Number is not null)
+
+        // Giving up values twice changes nothing, so that command can be retried without a number.
+        if (WriteEnvelope.Open(request.Payload, out _).Number is not null || GiveUpCommand.Is(request.Payload.Span))
         {
             request.Numbered = request.Payload;
         }

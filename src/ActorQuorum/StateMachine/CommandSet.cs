@@ -30,6 +30,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.SkipRevisions] = 2,
         [CommandKind.LeaseTimes] = FeatureLevel.LeaseTimes,
         [CommandKind.ForgetWrites] = FeatureLevel.WriteSessions,
+        [CommandKind.GiveUpValues] = FeatureLevel.LostValues,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

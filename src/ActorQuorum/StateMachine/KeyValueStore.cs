@@ -114,7 +114,7 @@ internal sealed partial class KeyValueStore
     internal void ReplaceState(
         KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level, PastWrites writes)
     {
-        (_writes, _remembered) = (writes, null);
+        (_writes, _remembered, _omitted) = (writes, null, default);
         (_auth, _alarms, _level) = (auth, alarms, level);
         (_index, _revision, _compacted) = (index, revision, new CompactedRevision());
         _compacted.Raise(compacted);
@@ -187,6 +187,7 @@ internal sealed partial class KeyValueStore
 
     private CommandResult? Remember(CommandResult? result)
     {
+        result = EndOmission(result);
         if (result is null || _remembered is not var (attempt, index)) return result;
         _writes.Add(attempt, index, result);
         (_remembered, _view) = (null, null);
@@ -208,7 +209,8 @@ internal sealed partial class KeyValueStore
         var written = _index.VersionsWritten;
         var result = kind switch
         {
-            CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process => Write(index, kind, request),
+            CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process =>
+                _refusesWrite ? Refusal.ValueLost.At(_revision) : Write(index, kind, request),
             CommandKind.Compact => Compact(request),
             CommandKind.LeaseGrant => Grant(request),
             CommandKind.LeaseRevoke => Revoke(request),
@@ -219,6 +221,7 @@ internal sealed partial class KeyValueStore
             CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
             CommandKind.SkipRevisions => SkipRevisions(request),
             CommandKind.ForgetWrites => ForgetWrites(index, request),
+            CommandKind.GiveUpValues => GiveUp(request),
             _ => throw new UnreachableException($"the command set lists {kind}, but the store cannot apply it"),
         };
         if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));

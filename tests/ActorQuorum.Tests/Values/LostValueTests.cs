@@ -1,9 +1,6 @@
-using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Values;
 
@@ -34,24 +31,6 @@ public sealed class LostValueTests
         (await cluster.GetAsync("n3", "a"), await cluster.GetAsync("n3", "b")).ShouldBe(("swapped", "later"));
         cluster.Loggers.Has("n3 is installing a snapshot").ShouldBeTrue();
         cluster["n3"].Status.CanVote.ShouldBeTrue();
-    }
-
-    [Fact]
-    public async Task A_leader_that_alone_needs_a_lost_value_hands_over()
-    {
-        await using var cluster = new UncachedCluster(3);
-        await cluster.StartAllAsync();
-        var value = await cluster.PutAsync("a", 20_000);
-        string[] names = ["n1", "n2", "n3"];
-        foreach (var name in names) cluster.Damage(name, value);
-        var leader = names.Select(name => cluster[name]).First(node => node.Status.Role == Role.Leader);
-
-        // Followers do not build an answer of this size.
-        var put = new PutRequest { Key = ByteString.CopyFromUtf8("a"), PrevKv = true };
-        _ = leader.ProposeAsync(Command.Encode(CommandKind.Put, put));
-
-        await Eventually.ShouldBeAsync(() => leader.Status.Role != Role.Leader, "the leader has handed over");
-        await names.Select(name => cluster[name]).First(node => node != leader).Store.PutAsync("b", "later").InTime();
     }
 
     [Fact]

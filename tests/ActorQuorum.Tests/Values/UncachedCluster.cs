@@ -1,6 +1,8 @@
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Node;
+using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Stores;
@@ -38,6 +40,23 @@ internal sealed class UncachedCluster(int count) : IAsyncDisposable
         Loggers);
 
     public Task StopAsync(string name) => _cluster.StopAsync(name);
+
+    public NodeOptions GetOptions(string name) => _cluster.Options(name);
+
+    public string GetDirectory(string name) => GetOptions(name).DataDirectory;
+
+    public NodeProblem? FindProblem(string name) => this[name].Problems.Find(ProblemKind.LostValues);
+
+    public Task WaitUntilBlockedAsync(string[] names) => Eventually.ShouldBeAsync(
+        () => names.All(name => FindProblem(name)?.Description.Contains("applies no more", StringComparison.Ordinal) == true),
+        "the members report that they are blocked");
+
+    /// <summary>Makes a member take a snapshot.</summary>
+    public async Task ExportAsync(string name)
+    {
+        await GetAsync(name, "next");
+        using var export = await ((IServedNode)this[name]).ExportAsync(default).InTime();
+    }
 
     public Task<QuorumNode> LeaderAsync() => _cluster.LeaderAsync();
 

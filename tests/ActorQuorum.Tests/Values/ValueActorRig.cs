@@ -2,6 +2,7 @@ using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
@@ -23,15 +24,18 @@ internal sealed class ValueActorRig
     private readonly ValueRig _rig;
     private readonly NodeSetup _node;
 
-    public ValueActorRig(ValueRig rig, StorageOptions? options = null)
+    public ValueActorRig(ValueRig rig, StorageOptions? options = null, CheckTimes? checks = null)
     {
         _rig = rig;
         var all = TestSetup.Options with { Log = options ?? new() };
         _node = TestSetup.Create(new CurrentPeers(Peers), all, rig.Store, snapshots: rig.Snapshots, logger: Log);
+        _node.Storage.Checks = checks ?? _node.Storage.Checks;
         _actors.Context.Snapshots = _actors.Context.Start("snapshots", () => new SnapshotActor(_actors.Context, _node));
     }
 
     public static MemberId Other { get; } = new(2);
+
+    public DateTimeOffset Now => _actors.Context.Time.GetUtcNow();
 
     public RecordedPeers Peers { get; } = new();
 

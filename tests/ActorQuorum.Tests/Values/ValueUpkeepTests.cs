@@ -1,5 +1,8 @@
+using System.Text;
 using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Tests.Values;
 
@@ -79,6 +82,24 @@ public sealed class ValueUpkeepTests
         CheckRate(actor);
         _rig.Files.ReadBytes.ShouldBe(_rig.UsedBytes);
         _rig.Values.Damaged.List().ShouldBe([_rig.Find(ValueRig.Key(49))]);
+    }
+
+    [Fact]
+    public void The_checker_continues_its_interval_and_its_scan_after_a_restart()
+    {
+        _rig.Fill(10, 1000);
+        var (files, now) = (new MemoryFiles(), new ValueActorRig(_rig).Now);
+        files.CreateDirectory("data");
+        var before = new CheckTimes(files, "data");
+        before.OnValuesChecked(now - (19 * s_second));
+        before.OnValuesCheckedBelow(Encoding.UTF8.GetBytes(ValueRig.Key(6)));
+        before.Save(now);
+
+        var actor = new ValueActorRig(_rig, new() { CheckInterval = 20 * s_second }, new(files, "data"));
+        actor.Run(0.9 * s_second);
+        _rig.Files.ReadBytes.ShouldBe(0);
+        actor.Run(s_second);
+        _rig.Files.ReadBytes.ShouldBe(4000);
     }
 
     [Fact]

@@ -13,7 +13,7 @@ internal static class SoloCommand
 {
     public static Command Build()
     {
-        var node = new OfflineNode();
+        var (node, giveUp) = (new OfflineNode(), new GiveUpOptions());
         var command = new DocumentedCommand(
             "solo",
             "Turns a stopped or running node into a single-node cluster, without the consent of the other members. "
@@ -21,6 +21,7 @@ internal static class SoloCommand
             "aq solo -c config/n1.conf",
             "aq solo -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
+        giveUp.AddTo(command);
         command.SetAction((parsed, _) =>
         {
             var options = node.LoadOptions(parsed);
@@ -28,15 +29,18 @@ internal static class SoloCommand
                 $"{options.Name} will leave its cluster permanently. "
                 + $"It continues alone with its entries up to {lastIndex}, and the others continue without it.";
             return OfflineNode.RunAsync(
-                () => MakeSolo(node, parsed, options, state => Warning(state.LastIndex)),
-                inUse => MakeSoloAsync(node, parsed, new(options, inUse), Warning));
+                () => MakeSolo(node, giveUp, parsed, options, state => Warning(state.LastIndex)),
+                inUse => giveUp.IsUsed(parsed)
+                    ? throw new CommandFailedException(
+                        ExitCode.Usage, $"{options.Name} is running. Run `aq solo` without giving up keys, and then `aq give-up`.")
+                    : MakeSoloAsync(node, parsed, new(options, inUse), Warning));
         });
         return command;
     }
 
     public static Command BuildRecover()
     {
-        var node = new OfflineNode();
+        var (node, giveUp) = (new OfflineNode(), new GiveUpOptions());
         var command = new DocumentedCommand(
             "recover",
             "Rebuilds a cluster from one surviving node after the PERMANENT loss of a majority. The node must be stopped. "
@@ -44,10 +48,11 @@ internal static class SoloCommand
             "aq recover -c config/n1.conf",
             "aq recover -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
+        giveUp.AddTo(command);
         command.SetAction(parsed =>
         {
             var options = node.LoadOptions(parsed);
-            return OfflineNode.Run(() => MakeSolo(node, parsed, options, state =>
+            return OfflineNode.Run(() => MakeSolo(node, giveUp, parsed, options, state =>
                 $"""
                 WARNING. This creates a new cluster from the data on {options.Name} alone. Continue only if a majority of the members is
                 permanently lost. Run this command on each surviving node and answer no. Choose the node whose last entry has the
@@ -59,16 +64,19 @@ internal static class SoloCommand
     }
 
     private static int MakeSolo(
-        OfflineNode node, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
+        OfflineNode node, GiveUpOptions giveUp, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
     {
         using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
         var state = store.Read();
         Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
+        var lost = giveUp.Choose(parsed, state, options.Name);
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
-        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow);
+        var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow, lost);
+        if (lost.Count > 0)
+            Console.WriteLine("At its start, the node deletes the keys with a damaged current value, and compacts the history.");
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. "

@@ -20,6 +20,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private readonly LagWatch _lag = new(node);
     private readonly NodeFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
+    private readonly GiveUpTracker _giveUps = new(context, node, core);
     private readonly EntryReader _reader = new(context, node);
     private readonly PauseWatch _pauses = new(
         node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat, node.Options.Election.Timeout, node.GetCollectorPauses,
@@ -51,6 +52,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
                 _reader.OnRead();
                 Step(read);
                 break;
+            case Propose propose: Step(_giveUps.Admit(propose)); break;
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
             case Inspection inspection: inspection.AddElection(core, _context.Now); break;
@@ -68,6 +70,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
         foreach (var message in effects.Messages) Send(message);
         if (effects.Persist is { } persist) _context.Storage.Tell(new PersistWork(persist, [.. effects.Accepted]));
+        _giveUps.EndTurn(effects);
         if (effects.Apply is [.., var last])
         {
             _lastSentToApply = last.Index;

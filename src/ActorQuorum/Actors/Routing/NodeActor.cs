@@ -27,7 +27,7 @@ internal sealed class NodeActor : TurnActor
         : base(context, node.Options.Limits.TurnMessages)
     {
         (_context, _pending) = (context, pending);
-        var duty = _dutyContext = new(node, () => context.Now, message => FindReceiver(message).Tell(message));
+        var duty = _dutyContext = new(node, () => context.Now, message => FindReceiver(message).Tell(message)) { Clock = context.Time };
         var space = new SpaceAlarms(duty);
         var leases = new LeaseKeeper(duty, () => space.HasRoom);
 

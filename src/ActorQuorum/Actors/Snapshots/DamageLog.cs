@@ -1,8 +1,7 @@
-using System.Text;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
-using ActorQuorum.Remoting;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using Microsoft.Extensions.Logging;
 
@@ -11,8 +10,6 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <summary>Tells the operator about damaged values. Each kind of line appears at most once in ten seconds.</summary>
 internal sealed class DamageLog(NodeContext context, NodeSetup node, ValueStore values)
 {
-    private const int MaxKeyBytes = 200;
-
     private readonly LogThrottle _throttle = new(context.Time, TimeSpan.FromSeconds(10));
 
     public void Found(KeyVersion version)
@@ -31,16 +28,15 @@ internal sealed class DamageLog(NodeContext context, NodeSetup node, ValueStore 
 
     public void Lost(KeyVersion version, bool isBlocking)
     {
-        var advice = isBlocking
-            ? "The next write needs it. If the node applies no more writes, start a member that has the value, "
-                + "or compact through a member that is further ahead, or restore a backup."
-            : "Reads of it fail. Start a member that has it, overwrite or delete the key and compact, or restore a backup.";
-        if (!_throttle.Allows(advice)) return;
+        var effect = isBlocking
+            ? "The next write needs it, so the node applies no more writes."
+            : "Reads of it and backups fail.";
+        if (!_throttle.Allows(effect)) return;
         node.StorageLogger.LogError(
-            "No member has supplied the damaged value of key {Key}, revision {Revision}, to {Node}. {Advice}",
-            Describe(version), version.ModRevision, node.Name, advice);
+            "No member has supplied the damaged value of key {Key}, revision {Revision}, to {Node}. {Effect} "
+            + "Start any member that is down. Otherwise restore a backup, or give the value up: {Command} {Name}",
+            Describe(version), version.ModRevision, node.Name, effect, LossReport.GetCommand(node), Describe(version));
     }
 
-    private static string Describe(KeyVersion version) =>
-        PeerGate.Sanitize(Encoding.UTF8.GetString(version.Key, 0, Math.Min(version.Key.Length, MaxKeyBytes)));
+    private static string Describe(KeyVersion version) => LostKey.GetName(version.Key);
 }

@@ -19,6 +19,7 @@ internal sealed class SnapshotActor : TurnActor
     private readonly SnapshotExporter _exporter;
     private readonly StateHasher _hasher;
     private readonly ValueKeeper? _values;
+    private readonly FileWatch? _files;
 
     public SnapshotActor(NodeContext context, NodeSetup node)
         : base(context, node.Options.Limits.TurnMessages)
@@ -31,6 +32,7 @@ internal sealed class SnapshotActor : TurnActor
         _exporter = new(context, node, _disk, _taker);
         _hasher = new(context, node, _disk);
         if (node.Store.Values is { } values) _values = new(context, node, _disk, _taker, values);
+        if (node.Storage.Guard is { } guard) _files = new(context, node, _disk, _taker, guard);
         _taker.Placed += snapshot =>
         {
             _exporter.OnPlaced(snapshot);
@@ -73,6 +75,7 @@ internal sealed class SnapshotActor : TurnActor
 
     protected override void EndTurn()
     {
+        _files?.Continue();
         _values?.Continue();
         _taker.Continue();
         _sender.Continue();

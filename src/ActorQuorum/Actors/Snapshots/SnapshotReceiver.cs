@@ -243,7 +243,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
             Answer(incoming, SnapshotReceipt.Arrived);
             context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Head.Metadata)
             {
-                IsNeededToApply = node.Store.Values?.Blocking is not null,
+                IsNeededToApply = node.Store.Values?.Blocking is not null || node.Store.Values?.Damaged.Lost.WantedSnapshotIndex > 0,
             });
         }
     }

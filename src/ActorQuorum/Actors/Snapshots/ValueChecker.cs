@@ -11,6 +11,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <summary>
 /// Reads the values from the disk at a limited rate, to find damage while other members still have intact copies. It reads all of them
 /// once per <c>storage.check-interval</c>, and the values of a single file as soon as damage was found there.
+/// After a restart, it continues where it was.
 /// </summary>
 internal sealed class ValueChecker(NodeContext context, NodeSetup node, SnapshotDisk disk, ValueStore values)
 {
@@ -22,7 +23,7 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
     private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
     private ValueScan? _all;
     private (ValueScan Scan, HashSet<int> Files)? _suspects;
-    private TimeSpan _lastCheck;
+    private TimeSpan _lastCheck = context.Now - node.Storage.Checks.GetValuesAge(context.Time.GetUtcNow());
     private TimeSpan _nextSuspects;
     private bool _isBusy;
     private bool _hasFoundDamage;
@@ -32,7 +33,7 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
         var now = context.Now;
         if (_suspects is null && now >= _nextSuspects && values.Damaged.TakeSuspects() is { } files)
             (_suspects, _hasFoundDamage) = ((new(), files), false);
-        if (now - _lastCheck >= node.Options.Log.CheckInterval) _all ??= new();
+        if (now - _lastCheck >= node.Options.Log.CheckInterval) _all ??= new() { NextKey = node.Storage.Checks.NextKey };
 
         // Leave room for the reports of reads, which someone is waiting for.
         if (_isBusy || (_suspects?.Scan ?? _all) is not { } scan || values.Damaged.Count > DamagedValues.MaxCount / 4) return;
@@ -49,7 +50,9 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
     {
         if (only?.Contains(ValueFiles.GetNumber(value.Location)) == false) return 0;
         var buffer = ArrayPool<byte>.Shared.Rent(value.Length);
-        if (values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length)) == ValueProblem.Damaged)
+        var problem = values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length));
+        if (problem is null) values.Damaged.Lost.Remove(version);
+        if (problem == ValueProblem.Damaged)
         {
             _hasFoundDamage = true;
             _ = values.Damaged.Report(version);
@@ -63,10 +66,12 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
     {
         _isBusy = false;
         _rate.Spend(spentBytes);
+        if (scan == _all) node.Storage.Checks.OnValuesCheckedBelow(scan.NextKey);
         if (!scan.IsFinished) return;
         if (scan == _all)
         {
             (_all, _lastCheck) = (null, context.Now);
+            node.Storage.Checks.OnValuesChecked(context.Time.GetUtcNow());
             return;
         }
 

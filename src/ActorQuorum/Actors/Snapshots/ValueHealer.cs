@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using Akka.Actor;
 
@@ -34,6 +35,7 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
 
     public void Continue()
     {
+        if (values.Damaged.Lost.WantedSnapshotIndex is > 0 and var wanted && TryEscape()) AskForSnapshot(wanted, successor: default);
         if (_givenUp.Count > 0 && context.Now >= _nextRetry)
         {
             foreach (var location in _givenUp.Values) values.Damaged.Suspect(location);
@@ -110,20 +112,35 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
     private void GiveUp(Attempt attempt)
     {
         var isBlocking = values.Blocking == attempt.Version;
-        if (attempt.CompactedBy.IsNone) _log.Lost(attempt.Version, isBlocking);
+        var isStuck = isBlocking && values.Damaged.Lost.BlockedIndex > 0;
+        if (attempt.CompactedBy.IsNone && LostKey.IsInUse(node.View.State.View, attempt.Version))
+        {
+            values.Damaged.Lost.Add(attempt.Version);
+            _log.Lost(attempt.Version, isStuck);
+        }
+        else
+        {
+            values.Damaged.Lost.Remove(attempt.Version);
+        }
+
         End(attempt, isHealed: false);
-        if (isBlocking && attempt.CompactedBy.IsNone && attempt.RefusedBy.Count > 0) HandOverOnce(attempt.Version);
+        if (isStuck && attempt.CompactedBy.IsNone && attempt.RefusedBy.Count > 0) HandOverOnce(attempt.Version);
         if (!isBlocking || attempt.CompactedBy.IsNone || !TryEscape()) return;
 
-        // Another member is past the entry that needs the value, so its state can replace this one. Only a leader sends snapshots.
+        // Another member is past the entry that needs the value, so its state can replace this one.
+        AskForSnapshot(node.View.State.AppliedIndex + 1, attempt.CompactedBy);
+    }
+
+    /// <summary>Only a leader sends snapshots, so a leader hands over first.</summary>
+    private void AskForSnapshot(long index, MemberId successor)
+    {
         var leader = node.View.Core.Leader;
-        if (leader == node.Self) context.Election.Tell(new HandOver(attempt.CompactedBy));
-        else if (node.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles)
-            node.Peers.Send(leader, new SnapshotWanted(node.View.State.AppliedIndex + 1));
+        if (leader == node.Self) context.Election.Tell(new HandOver(successor));
+        else if (node.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles) node.Peers.Send(leader, new SnapshotWanted(index));
     }
 
     /// <summary>
-    /// Only the leader reads a large value for an answer, so the others may have applied the entry. A node gives up one term for a value,
+    /// The others may have applied the entry before they lost the value too. A node gives up one term for a value,
     /// so that members that are all blocked do not pass the leadership around forever.
     /// </summary>
     private void HandOverOnce(KeyVersion blocking)
@@ -145,6 +162,7 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
     private void End(Attempt attempt, bool isHealed)
     {
         _attempts.Remove(attempt.Version);
+        if (isHealed) values.Damaged.Lost.Remove(attempt.Version);
         values.Damaged.End(attempt.Version, isHealed);
         if (isHealed) return;
         if (_givenUp.Count == 0) _nextRetry = context.Now + s_retryPause;

@@ -19,6 +19,7 @@ internal sealed class ValueKeeper
     private readonly ValueChecker _checker;
     private readonly ValueHealer _healer;
     private readonly ValueDonor _donor;
+    private readonly LossReport _report;
     private bool _isWriting;
     private TimeSpan _nextWrite;
 
@@ -29,6 +30,7 @@ internal sealed class ValueKeeper
         _checker = new(context, node, disk, values);
         _healer = new(context, node, disk, values);
         _donor = new(node, disk);
+        _report = new(context, node, disk, values.Damaged.Lost);
         values.New.Drained = () => context.Storage.Tell(ApplyMore.Instance);
         context.AreSnapshotsBusy = IsBusy;
     }
@@ -45,10 +47,14 @@ internal sealed class ValueKeeper
     public void Continue()
     {
         WriteNewValues();
-        if (_values.Files.IsEmpty && _node.View.ValueFilesBytes == 0) return;
-        _reclaimer.Continue();
-        _checker.Continue();
+        if (!_values.Files.IsEmpty || _node.View.ValueFilesBytes > 0)
+        {
+            _reclaimer.Continue();
+            _checker.Continue();
+        }
+
         _healer.Continue();
+        _report.Continue();
     }
 
     private void WriteNewValues()

@@ -95,8 +95,9 @@ internal sealed class ValueReclaimer(NodeContext context, NodeSetup node, Snapsh
         _nextPass = context.Now + (pass.RetiredFiles == 0 ? s_pauseAfterFailure : s_period);
         if (pass.RetiredFiles == 0) return;
         node.StorageLogger.LogInformation(
-            "{Node} has emptied {Files} value files of {Bytes} bytes by moving {Moved} bytes.",
-            node.Name, pass.RetiredFiles, pass.RetiredBytes, pass.MovedBytes);
+            "{Node} is freeing {Freed} bytes that compacted values took. It has copied the {Moved} bytes that are still in use, "
+            + "and will delete {Files} value files after its next snapshot.",
+            node.Name, Math.Max(0, pass.RetiredBytes - pass.MovedBytes), pass.MovedBytes, pass.RetiredFiles);
     }
 
     private void Run(Action work, Action then)

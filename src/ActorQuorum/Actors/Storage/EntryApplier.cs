@@ -8,6 +8,8 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;
@@ -28,6 +30,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
 
     private readonly KeyValueStore _store = node.Store;
     private readonly Queue<ImmutableArray<Entry>> _toApply = new();
+    private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
     private IDiskThread? _worker;
@@ -45,9 +48,19 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     /// </summary>
     private long _refusedIndex;
 
-    public bool IsBlocked => _healing is not null || _refusedIndex > 0;
+    public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _giveUps.Holds(_appliedIndex);
 
-    private bool MustWait => _healing is { IsCompleted: false } || _store.Values?.New.IsFull == true;
+    /// <summary>Only a sole member refuses a command by itself, and no other member can disagree with its snapshot.</summary>
+    public bool AllowsSnapshot => _giveUps.AllowsSnapshot || _refusedIndex > 0;
+
+    private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
+        || _store.Values?.New.IsFull == true || _giveUps.Holds(_appliedIndex);
+
+    public void SetGiveUps(ImmutableArray<LoggedGiveUp> logged)
+    {
+        _giveUps.Logged = logged;
+        Continue();
+    }
 
     public void Add(ImmutableArray<Entry> entries)
     {
@@ -105,6 +118,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
             if (!later.IsEmpty) _toApply.Enqueue(later);
             (_nextEntryOffset, _isCommandUnfinished) = (0, false);
             (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
+            _giveUps.OnInstalled();
             SetBlocking(null);
             Publish();
             snapshots.Restart(metadata);
@@ -142,22 +156,34 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
     private void SetBlocking(StoredValue? value)
     {
         _store.Values?.Blocking = value;
+        if (value is null) _store.Values?.Damaged.Lost.BlockedIndex = 0;
         _healing = value is null ? null : _store.Values!.Damaged.Find(value) ?? Task.FromResult(true);
     }
 
     /// <summary>
-    /// Refuses a command whose value is lost, if no other member can ever apply it, and if this node has not answered it before a
-    /// restart. Otherwise the node keeps asking for the value.
+    /// Tries a command whose value is lost without its answer. If its effect needs the value, the only member refuses it, unless it may
+    /// have answered it before a restart. Otherwise the node keeps asking for the value, until an operator gives it up.
     /// </summary>
     private CommandResult? ContinueCommand(Entry entry)
     {
-        var isLost = _healing is { Result: false };
+        var (isLost, isNeeded) = (_healing is { Result: false }, _store.IsAnswerOmitted);
+        if (_healing is not null) _store.OmitAnswer(isLost);
         _healing = null;
-        if (!isLost || !snapshots.IsAlone || node.View.Members.Count > 1 || entry.Index <= node.Storage.RecoveredIndex)
+        if (!isLost || !isNeeded) return _store.Continue();
+        var consent = _giveUps.FindConsent((KeyVersion)_store.BlockingValue!);
+        if (consent is null && (!snapshots.IsAlone || node.View.Members.Count > 1 || entry.Index <= node.Storage.RecoveredIndex))
+        {
+            _store.Values!.Damaged.Lost.BlockedIndex = entry.Index;
             return _store.Continue();
+        }
+
         context.Election.Tell(new EntryUnusable(entry.Index));
         snapshots.Need(_refusedIndex = entry.Index);
-        return _store.RefuseBlocked();
+        var refusal = _store.RefuseBlocked();
+        if (consent is not { } value) return refusal;
+        _store.GiveUp([value]);
+        _giveUps.LogRefusal(entry.Index);
+        return refusal;
     }
 
     private void ApplySlice()
@@ -172,7 +198,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
                 _toApply.Dequeue();
             }
 
-            if (_refusedIndex > 0) break;
+            if (_refusedIndex > 0 || _giveUps.Holds(_appliedIndex)) break;
             if (_toApply.Count == 0 || answerBytes >= AnswerBytesPerSlice || context.Now - startedAt >= sliceTime) break;
         }
 
@@ -186,13 +212,15 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
         CommandResult? result = null;
         if (entry.Kind == EntryKind.Command)
         {
-            result = _isCommandUnfinished
+            if (_giveUps.Find(entry.Index) is { } giveUp) result = _giveUps.Refuse(entry, giveUp);
+            result ??= _isCommandUnfinished
                 ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
             _isCommandUnfinished = result is null;
             if (result is null) return false;
             if (_store.Values?.Blocking is not null) SetBlocking(null);
             answerBytes += result.Payload.Length;
+            _giveUps.OnApplied(entry);
         }
         else if (entry.Kind == EntryKind.FeatureLevel)
         {

@@ -39,6 +39,7 @@ internal sealed class StorageActor : TurnActor
         {
             case PersistWork work: Persist(work); break;
             case ApplyWork(var entries): _applier.Add(entries); break;
+            case GiveUpsChanged(var logged): _applier.SetGiveUps(logged); break;
             case ApplyMore: _applier.Continue(); break;
             case BackgroundWorkDone(var startedAt): _applier.OnBackgroundWorkDone(startedAt); break;
             case AwaitIndexes(var waits):
@@ -76,7 +77,7 @@ internal sealed class StorageActor : TurnActor
             _context.Node.Tell(new DiskSpaceChanged());
         }
 
-        _snapshots.TakeIfDue();
+        if (_applier.AllowsSnapshot) _snapshots.TakeIfDue();
         _context.IsStorageBusy = _unmarkedSince is not null || _node.Disk is { IsNearReserve: true } || view.State.IsFreeing
             || _snapshots.IsWanted || _applier.IsBlocked;
     }

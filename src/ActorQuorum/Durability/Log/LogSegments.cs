@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
@@ -10,6 +12,9 @@ internal sealed class LogSegments(string directory)
 
     /// <summary>The size of all segments except the last.</summary>
     public long EarlierBytes { get; private set; }
+
+    /// <summary>All segments except the last. Any thread can read it.</summary>
+    public ImmutableArray<(string Path, long SizeBytes)> Closed { get; private set; } = [];
 
     public void Begin(long number, IEnumerable<KeyValuePair<int, GroupLogState>> tails) =>
         _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
@@ -24,6 +29,7 @@ internal sealed class LogSegments(string directory)
     {
         _segments[^1].SizeBytes = sizeBytes;
         EarlierBytes += sizeBytes;
+        Closed = Closed.Add((Path.Combine(directory, SegmentHeader.GetFileName(_segments[^1].Number)), sizeBytes));
     }
 
     /// <summary>Returns the paths of segments that can be deleted, in the order of deletion. Each path is returned only once.</summary>
@@ -36,6 +42,7 @@ internal sealed class LogSegments(string directory)
             return [];
         List<Segment> unneeded = _segments[..first];
         _segments.RemoveRange(0, first);
+        Closed = Closed[first..];
         EarlierBytes -= unneeded.Sum(segment => segment.SizeBytes);
         return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.GetFileName(segment.Number)));
     }

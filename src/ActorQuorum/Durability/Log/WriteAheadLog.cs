@@ -33,6 +33,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private bool _wasReset;
     private bool _isClosed;
     private Exception? _failure;
+    private FileLostException? _loss;
 
     private WriteAheadLog(IFileSystem files, string directory, WriteAheadLogOptions options, LogRecovery recovery, IFile file)
     {
@@ -51,6 +52,9 @@ internal sealed partial class WriteAheadLog : ILogStore
     }
 
     public long SizeBytes => _segments.EarlierBytes + _file.Length;
+
+    /// <inheritdoc cref="LogSegments.Closed"/>
+    public ImmutableArray<(string Path, long SizeBytes)> ClosedSegments => _segments.Closed;
 
     /// <summary>Opens the log in a directory and recovers its content. Creates the first segment if there is none.</summary>
     /// <exception cref="StorageDamagedException">Bytes that were already flushed are damaged.</exception>
@@ -76,6 +80,7 @@ internal sealed partial class WriteAheadLog : ILogStore
             if (isEmpty)
                 return;
             using var writing = _reader.Gate.EnterScope();
+            CheckSegment();
             BeginBatch();
             foreach (PersistRequest persist in batch)
                 Encode(persist);
@@ -110,6 +115,8 @@ internal sealed partial class WriteAheadLog : ILogStore
         if (_isMarked) return;
         try
         {
+            using var marking = _reader.Gate.EnterScope();
+            CheckSegment();
             AddMark(RecordKind.Batch);
             _isMarked = true;
         }
@@ -134,11 +141,15 @@ internal sealed partial class WriteAheadLog : ILogStore
         ThrowIfUnusable();
         try
         {
+            using var closing = _reader.Gate.EnterScope();
+            CheckSegment();
             if (!_endsClean)
             {
                 AddMark(RecordKind.CleanStop);
                 TrimAndFlush();
             }
+
+            _isClosed = true;
         }
         catch (Exception cause)
         {
@@ -153,6 +164,34 @@ internal sealed partial class WriteAheadLog : ILogStore
     {
         _isClosed = true;
         _file.Dispose();
+    }
+
+    /// <summary>Checks the current segment of an idle log. Any thread can call this.</summary>
+    /// <exception cref="FileLostException">The segment is no longer in its directory.</exception>
+    public void ThrowIfLost()
+    {
+        lock (_reader.Gate)
+        {
+            if (!_isClosed) CheckSegment();
+        }
+    }
+
+    /// <summary>Refuses all further writes, and returns the end of the first group's log. Any thread can call this.</summary>
+    public (HardState State, long LastIndex) Abandon(FileLostException loss)
+    {
+        lock (_reader.Gate)
+        {
+            _loss ??= loss;
+            return _encodedTails.TryGetValue(0, out var tail) ? (tail.State, tail.LastIndex) : (HardState.Initial, 0);
+        }
+    }
+
+    /// <summary>Runs before each write, because a write could hide a truncation.</summary>
+    private void CheckSegment()
+    {
+        if (_loss is null && _file.FindChange() is { } change)
+            _loss = new(Path.Combine(_directory, SegmentHeader.GetFileName(_segment)), change);
+        if (_loss is not null) throw _loss;
     }
 
     private void ThrowIfUnusable()

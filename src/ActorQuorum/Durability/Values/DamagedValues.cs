@@ -12,6 +12,8 @@ internal sealed class DamagedValues
     private long _healed;
     private long _found;
 
+    public LostValues Lost { get; } = new();
+
     public int Count
     {
         get

@@ -60,7 +60,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
         switch (message)
         {
             case Elected:
-                (_check, _lastCheck, _lastCheckFoundMismatch) = (null, context.Now, false);
+                (_check, _lastCheck, _lastCheckFoundMismatch) = (null, context.Now - GetAgeAtElection(), false);
                 _alarmChanges.Clear();
                 break;
 
@@ -74,6 +74,14 @@ internal sealed class StateChecks(DutyContext context) : IDuty
                 break;
             case StateHashed hashed: OnHashed(hashed); break;
         }
+    }
+
+    /// <summary>Each voter knows when it last took part in a check. If one is due, a new leader first lets the members connect.</summary>
+    private TimeSpan GetAgeAtElection()
+    {
+        var age = _node.Storage.Checks.GetStateAge(context.Clock.GetUtcNow());
+        var interval = _node.Options.Log.CheckInterval ?? TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp((interval - _node.Options.Election.Timeout).Ticks, 0, age.Ticks));
     }
 
     private void Begin(TimeSpan interval)
@@ -117,6 +125,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
     private void OnHashed(StateHashed hashed)
     {
         _answeredDigest = hashed.Number;
+        if (hashed.Hash is not null) _node.Storage.Checks.OnStateChecked(context.Clock.GetUtcNow());
         if (hashed.Requester == _node.Self) OnReply(_node.Self, new(hashed.Number, hashed.Hash));
         else _node.Peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
     }

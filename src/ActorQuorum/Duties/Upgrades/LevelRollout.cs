@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Requests;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Upgrades;
@@ -41,6 +42,11 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
     {
         if (IsComplete || request.Kind != RequestKind.Command || _node.View.IsDetached) return null;
         var needed = _commands.GetLevel(request.Payload);
+
+        // A blocked node cannot apply the level entry. It is enough that the entry comes first in the leader's log.
+        var isOnItsWay = !context.IsLeading || (_proposed.Term == context.Core.Term && _proposed.Level >= needed);
+        if (GiveUpCommand.Is(request.Payload.Span) && isOnItsWay && context.MemberIds.All(id => _node.GetSupportedLevel(id) >= needed))
+            return null;
         return needed <= Level ? null : Explain(needed);
     }
 

@@ -47,12 +47,12 @@ internal interface IFileSystem
 
     /// <summary>
     /// Locks the file at <paramref name="path"/> until the result is disposed or the process dies. Returns null if it is already locked, by
-    /// another process or by this one.
+    /// another process or by this one. The result can be an <see cref="INamedFile"/>.
     /// </summary>
     IDisposable? TryLock(string path);
 }
 
-internal interface IFile : IDisposable
+internal interface IFile : INamedFile, IDisposable
 {
     /// <summary>The length of the file in bytes, excluding preallocated space.</summary>
     long Length { get; }

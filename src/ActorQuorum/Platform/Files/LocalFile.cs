@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Microsoft.Win32.SafeHandles;
 
 namespace ActorQuorum.Platform.Files;
@@ -15,6 +16,10 @@ internal sealed class LocalFile : IFile
     private readonly SafeFileHandle _handle;
     private readonly string _path;
     private bool _isPreallocated;
+    private FileIdentity? _identity;
+
+    /// <summary>The place and the first bytes of the last append. They show whether an older copy was written over this file.</summary>
+    private (long Offset, long Bytes)? _lastAppend;
 
     public LocalFile(string path, bool create)
         : this(path, PrivateFiles.Open(path, create ? FileMode.OpenOrCreate : FileMode.Open, FileShare.Read | FileShare.Delete))
@@ -45,7 +50,16 @@ internal sealed class LocalFile : IFile
     public void Append(ReadOnlySpan<byte> bytes)
     {
         Write(bytes, Length);
+        if (BinaryPrimitives.TryReadInt64LittleEndian(bytes, out var first)) _lastAppend = (Length, first);
         Length += bytes.Length;
+    }
+
+    public string? FindChange()
+    {
+        if ((_identity ??= new(_handle, _path)).FindChange(Length) is { } change) return change;
+        if (_lastAppend is not var (offset, first)) return null;
+        Span<byte> found = stackalloc byte[sizeof(long)];
+        return Read(offset, found) == found.Length && BinaryPrimitives.ReadInt64LittleEndian(found) == first ? null : FileChange.Replaced;
     }
 
     public void Preallocate(int bytes)

@@ -65,7 +65,7 @@ internal sealed class LocalFileSystem : IFileSystem
         try
         {
             if (OperatingSystem.IsWindows() || PlatformCalls.TryLockExclusively(file.SafeFileHandle, path))
-                return file;
+                return new HeldLock(file, path);
         }
         catch
         {
@@ -75,5 +75,15 @@ internal sealed class LocalFileSystem : IFileSystem
 
         file.Dispose();
         return null;
+    }
+
+    private sealed class HeldLock(FileStream file, string path) : INamedFile, IDisposable
+    {
+        private readonly FileIdentity _identity = new(file.SafeFileHandle, path);
+
+        /// <summary>Windows lets nobody delete or rename a file that is open exclusively.</summary>
+        public string? FindChange() => OperatingSystem.IsWindows() ? null : _identity.FindChange(minLength: 0);
+
+        public void Dispose() => file.Dispose();
     }
 }

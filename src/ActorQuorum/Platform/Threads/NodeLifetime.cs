@@ -14,11 +14,15 @@ internal sealed class NodeLifetime
 
     public Exception? Failure { get; private set; }
 
+    /// <summary>Replaces the first failure with one that names its deeper cause, if there is one.</summary>
+    public Func<Exception, Exception>? Explain { get; set; }
+
     /// <summary>Stops all actors because of a failure. Only the first failure is recorded.</summary>
     public void Fail(Exception cause)
     {
-        Failure ??= cause;
         _hasEnded = true;
+        if (!_completion.Task.IsCompleted) cause = Explain?.Invoke(cause) ?? cause;
+        Failure ??= cause;
         _completion.TrySetException(cause);
     }
 

@@ -12,15 +12,17 @@ internal sealed class ValueScan
     /// <summary>The cost of a version, even if its value is not read.</summary>
     private const int VersionBytes = 32;
 
-    private byte[] _nextKey = [];
     private KeyVersion? _nextVersion;
+
+    /// <summary>The scan has not begun this key, or any later one.</summary>
+    public byte[] NextKey { get; set; } = [];
 
     public bool IsFinished { get; private set; }
 
     /// <summary>Continues until a budget is spent, and returns the bytes spent. The visitor returns how many bytes it has read.</summary>
     public long Advance(KeyIndexRoot index, long budgetBytes, Func<KeyVersion, ValueReference, long> visit)
     {
-        using var slots = index.All(_nextKey).GetEnumerator();
+        using var slots = index.All(NextKey).GetEnumerator();
         var (spent, version, key) = (0L, _nextVersion, (byte[]?)null);
         for (; spent < budgetBytes; version = version.Older)
         {
@@ -31,7 +33,7 @@ internal sealed class ValueScan
         }
 
         _nextVersion = version;
-        if (key is not null) _nextKey = [.. key, 0];
+        if (key is not null) NextKey = [.. key, 0];
         return spent;
     }
 }

@@ -1,0 +1,101 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Commands.Options;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Server.Solo.Wire;
+
+namespace ActorQuorum.Cli.Commands.Clusters;
+
+/// <summary><c>give-up</c>: lists the keys whose values no member has any more, or gives them up.</summary>
+internal static class GiveUpCommand
+{
+    public static Command Build()
+    {
+        var keys = new Argument<string[]>("keys") { Description = "The keys to give up, as text or as this command lists them." };
+        var all = new Option<bool>("--all") { Description = "Give up all keys that are known to be lost." };
+        var withoutAbsent = new Option<bool>("--without-absent")
+        {
+            Description = "Continue although a member does not answer. Its copies of the values are discarded when it returns.",
+        };
+        var client = new ClientOptions(OutputFormat.Simple);
+        var command = new DocumentedCommand(
+            "give-up",
+            "Lists the keys whose values are damaged on all members, or gives them up. A key whose current value is lost is deleted. "
+            + "The history of all keys is compacted past the lost values.",
+            "aq give-up",
+            "aq give-up config/app",
+            "aq give-up --all")
+        {
+            keys, all, withoutAbsent,
+        };
+        client.AddTo(command);
+        command.SetAction(async parsed =>
+        {
+            using var etcd = client.Connect(parsed);
+            var request = new GiveUpRequest
+            {
+                Keys = { parsed.GetValue(keys) ?? [] }, All = parsed.GetValue(all), WithoutAbsent = parsed.GetValue(withoutAbsent),
+            };
+            await RunAsync(etcd, request, client.Timeout(parsed), client.Format(parsed));
+            return ExitCode.Ok;
+        });
+        return command;
+    }
+
+    /// <summary>Each member knows only the damage that it has found itself, so this asks the endpoints until one has lost keys.</summary>
+    private static async Task RunAsync(EtcdClient etcd, GiveUpRequest request, TimeSpan timeout, OutputFormat format)
+    {
+        var (isListing, found, failures) = (!request.All && request.Keys.Count == 0, new List<string>(), new List<string>());
+        foreach (var endpoint in etcd.Endpoints.TakeWhile(_ => found.Count == 0))
+        {
+            try
+            {
+                for (var hasMore = true; hasMore;)
+                {
+                    var response = await endpoint.CallAsync((node, options) => node.LostKeys.GiveUpAsync(request, options), timeout);
+                    if (format != OutputFormat.Json) Print(response, isListing);
+                    else Console.WriteLine(response.ToString());
+                    found.AddRange(response.Keys.Select(key => key.ChosenAs));
+                    hasMore = response.More && !isListing;
+                }
+            }
+            catch (CallFailedException e) when (e.Failure is CallFailure.AnswerLost or CallFailure.Unavailable || found.Count > 0)
+            {
+                throw new CommandFailedException(
+                    ExitCode.OutcomeUnknown, $"outcome unknown: {endpoint.Address}: {e.Message}. It is safe to repeat the command.", e);
+            }
+            catch (CallFailedException e)
+            {
+                failures.Add($"{endpoint.Address}: {e.Message}");
+            }
+        }
+
+        if (found.Count == 0 && failures.Count > 0) throw new CommandFailedException(ExitCode.Failed, string.Join("; ", failures));
+        if (request.Keys.Except(found).ToList() is { Count: > 0 } kept)
+        {
+            throw new CommandFailedException(
+                ExitCode.Failed, $"not known to be lost, and left unchanged: {string.Join(", ", kept)}. `aq give-up` lists the lost keys.");
+        }
+
+        if (found.Count == 0 && format != OutputFormat.Json) Console.WriteLine("No value is known to be lost.");
+    }
+
+    private static void Print(GiveUpResponse response, bool isListing)
+    {
+        if (response.Keys.Count == 0) return;
+        foreach (var key in response.Keys)
+        {
+            Console.WriteLine(
+                $"{(isListing ? "lost" : key.IsCurrent ? "deleted" : "compacted")} {key.Name} "
+                + $"(revision {key.Revision}, {(key.IsCurrent ? "its current value" : "an earlier value")})");
+        }
+
+        if (response.RefusedIndex > 0)
+            Console.WriteLine($"The write in entry {response.RefusedIndex} needed a lost value, and was refused.");
+        Console.WriteLine(isListing
+            ? $"{(response.More ? "More keys are lost. " : "")}To give keys up, repeat this command with their names, or with --all."
+            : $"The history now begins at revision {response.OldestRevision}.");
+    }
+}

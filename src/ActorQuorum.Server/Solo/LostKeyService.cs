@@ -1,0 +1,38 @@
+using System.Text;
+using ActorQuorum.Node;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Solo.Wire;
+using ActorQuorum.StateMachine.Requests;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Solo;
+
+/// <summary>Lists and gives up the keys whose values are lost. This service is not part of etcd's API.</summary>
+internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysBase
+{
+    public override async Task<GiveUpResponse> GiveUp(GiveUpRequest request, ServerCallContext context)
+    {
+        if (IServedNode.Of(node) is not QuorumNode { LostKeys: var lost })
+            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no value files").ToException();
+        var names = request.Keys.ToHashSet(StringComparer.Ordinal);
+        var result = request.All || names.Count > 0
+            ? await lost.GiveUpAsync(request.All ? null : names, request.WithoutAbsent, context.CancellationToken)
+            : ListFirst(lost);
+        var response = new GiveUpResponse
+        {
+            More = result.HasMore, RefusedIndex = result.RefusedIndex, OldestRevision = lost.OldestRevision,
+        };
+        response.Keys.AddRange(result.Keys.Select(key => new GiveUpResponse.Types.Key
+        {
+            Name = key.Name, Revision = key.Version.ModRevision, IsCurrent = key.IsCurrent,
+            ChosenAs = !key.IsAmong(names) ? "" : names.Contains(key.Name) ? key.Name : Encoding.UTF8.GetString(key.Version.Key),
+        }));
+        return response;
+    }
+
+    private static GivenUp ListFirst(Node.LostKeys lost)
+    {
+        var keys = lost.List();
+        return new([.. keys.Take(GiveUpCommand.MaxValues)], 0, keys.Count > GiveUpCommand.MaxValues);
+    }
+}

@@ -1,0 +1,53 @@
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>Deletes the current log segment of a running node, or its whole log. Once the node has stopped, its disk is replaced.</summary>
+internal sealed class FileLossFault(
+    SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
+{
+    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Another fault can keep the node from running its check.</summary>
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(3);
+
+    private Func<bool> _hasGrown = static () => false;
+
+    /// <summary>Returns false if the node has no log.</summary>
+    public bool TryBegin(TimeSpan downtime)
+    {
+        if (node.Disk.FilesUnder(node.LogDirectory) is not [.., var current] segments) return false;
+        cluster.TraceFault($"log files of {node.Name} are deleted");
+        cluster.Invariants.Recorder?.FaultInjected("lose-files", node);
+        if (random.Below(2) == 0)
+            foreach (var (path, _) in segments.SkipLast(1)) node.Disk.Unlink(path);
+        var content = node.Disk.Unlink(current.Path);
+        (_hasGrown, node.HasLostFiles) = (() => content.Length > current.Length, true);
+        Poll(cluster.Now + s_maxWait, downtime);
+        return true;
+    }
+
+    /// <summary>Replaces the disk, unless that has been done.</summary>
+    public void End()
+    {
+        if (!node.HasLostFiles) return;
+        if (_hasGrown()) throw new GuaranteeViolationException("LostFilesStopTheNode", $"{node.Name} wrote to a log file that has no name");
+        node.HasLostFiles = false;
+        if (node.HasProcess) cluster.Crash(node);
+        cluster.Wipe(node);
+    }
+
+    private void Poll(TimeSpan deadline, TimeSpan downtime) => after(s_pollPeriod, () =>
+    {
+        if (node.IsRunning && cluster.Now < deadline)
+        {
+            Poll(deadline, downtime);
+            return;
+        }
+
+        End();
+        after(downtime, () => actions.StartNode(node));
+    });
+}

@@ -1,0 +1,90 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.NodeState;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>
+/// Carries out the commands that refuse an earlier entry (docs/values.md, "How members agree"). A node takes no snapshot between the two
+/// entries. So a state from between them that this process has not made itself comes from a member that applied the refused entry.
+/// </summary>
+internal sealed class GiveUpDecisions(NodeContext context, NodeSetup node, SnapshotTrigger snapshots)
+{
+    /// <summary>The commands that this process has carried out, and has not reached yet.</summary>
+    private readonly HashSet<long> _carriedOut = [];
+
+    public ImmutableArray<LoggedGiveUp> Logged { get; set; } = [];
+
+    public bool AllowsSnapshot => _carriedOut.Count == 0;
+
+    /// <summary>Whether the next entry must wait: for the fate of a command that refuses it, or for a snapshot.</summary>
+    public bool Holds(long appliedIndex)
+    {
+        if (Logged.IsEmpty) return false;
+        if (FindMissed(appliedIndex) is not { } missed) return Find(appliedIndex + 1) is { IsCommitted: false };
+        var lost = node.Store.Values?.Damaged.Lost;
+        if (!missed.IsCommitted || lost is null || lost.WantedSnapshotIndex >= missed.Index) return true;
+        lost.WantedSnapshotIndex = missed.Index;
+        node.StorageLogger.LogWarning(
+            "{Node} has applied entry {Index}, which the cluster refused when an operator gave up lost values. "
+            + "It is replacing its state with the leader's.",
+            node.Name, missed.Command.BlockedIndex);
+        return true;
+    }
+
+    public LoggedGiveUp? Find(long blockedIndex) =>
+        Logged.IsEmpty ? null : Logged.FirstOrDefault(logged => logged.Command.BlockedIndex == blockedIndex);
+
+    /// <summary>Refuses the entry that a committed command names, and gives up the values. Returns null if it is too late.</summary>
+    public CommandResult? Refuse(Entry entry, LoggedGiveUp logged)
+    {
+        if (node.Store.Refuse(entry.Index, entry.Payload) is not { } result) return null;
+        _carriedOut.Add(logged.Index);
+        node.Store.GiveUp(logged.Command.Values);
+        LogRefusal(entry.Index);
+        return result;
+    }
+
+    /// <summary>Returns the lost value of a blocked command if <c>aq recover</c> has given up its key.</summary>
+    public (byte[] Key, long Revision)? FindConsent(KeyVersion blocking) =>
+        Logged.Any(logged => logged is { IsCommitted: true, Command.BlockedIndex: GiveUpCommand.WhenNeeded }
+            && logged.Command.Values.Any(value => value.Key.AsSpan().SequenceEqual(blocking.Key)))
+            ? (blocking.Key, blocking.ModRevision)
+            : null;
+
+    public void LogRefusal(long index) => node.StorageLogger.LogWarning(
+        "{Node} has refused the write in entry {Index}, because it needs a value that an operator gave up. "
+        + "If the write had succeeded before a restart, its effect is lost.",
+        node.Name, index);
+
+    public void OnApplied(Entry entry)
+    {
+        if (GiveUpCommand.Decode(entry.Payload.Span) is not { } command) return;
+        _carriedOut.Remove(entry.Index);
+        node.StorageLogger.LogWarning(
+            "{Node} has given up the lost values of these keys, as an operator decided: {Keys}. "
+            + "Its history now begins at revision {Revision}.",
+            node.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, node.Store.Compacted));
+
+        // The old snapshot refers to the lost values. A member that is behind gets the new one, and not the refused entry.
+        snapshots.Need(entry.Index);
+        if (command.BlockedIndex != 0) context.Election.Tell(new EntryUnusable(entry.Index));
+    }
+
+    public void OnInstalled()
+    {
+        _carriedOut.Clear();
+        node.Store.Values?.Damaged.Lost.WantedSnapshotIndex = 0;
+    }
+
+    /// <summary>After <c>aq recover</c>, there is no other member to agree with.</summary>
+    private LoggedGiveUp? FindMissed(long appliedIndex) => node.View.Members.Count == 1 ? null : Logged.FirstOrDefault(logged =>
+        logged.Command.BlockedIndex > 0 && logged.Command.BlockedIndex <= appliedIndex && appliedIndex < logged.Index
+        && !_carriedOut.Contains(logged.Index));
+}

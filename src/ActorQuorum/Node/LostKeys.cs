@@ -1,0 +1,88 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.NodeState;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.Node;
+
+/// <param name="Keys">The keys that were given up.</param>
+/// <param name="RefusedIndex">The blocked entry that was refused, or zero.</param>
+/// <param name="HasMore">Whether more of the chosen keys are lost than one command can hold.</param>
+internal sealed record GivenUp(IReadOnlyList<LostKey> Keys, long RefusedIndex, bool HasMore);
+
+/// <summary>Lists the keys whose values a running node has lost, and gives them up (docs/values.md, "Give up lost values").</summary>
+internal sealed class LostKeys(QuorumNode node, NodeSetup setup, TimeProvider time)
+{
+    /// <summary>The oldest revision that can be read.</summary>
+    public long OldestRevision => Math.Max(1, setup.View.State.View.Compacted);
+
+    private ValueStore? Values => setup.View.Values;
+
+    public List<LostKey> List()
+    {
+        var view = setup.View.State.View;
+        return LostKey.Group(view, Values?.Damaged.Lost.Prune(value => LostKey.IsInUse(view, value)) ?? []);
+    }
+
+    /// <summary>Gives up as many of the chosen keys as fit into one command.</summary>
+    /// <param name="names">The keys, or null for all that are lost. A key that is not lost is skipped.</param>
+    /// <param name="ignoresAbsent">Whether to continue although a member does not answer.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <exception cref="QuorumException">The cluster has no quorum, or another member may have the values.</exception>
+    public async Task<GivenUp> GiveUpAsync(IReadOnlySet<string>? names, bool ignoresAbsent, CancellationToken cancellationToken)
+    {
+        var chosen = List().FindAll(key => names is null || key.IsAmong(names));
+        if (chosen.Count == 0) return new([], 0, false);
+        var (blockedIndex, blocking) = (Values!.Damaged.Lost.BlockedIndex, (Values.Blocking as KeyVersion)?.Key);
+        if (blockedIndex > 0 && blocking is not null)
+        {
+            var needed = chosen.Find(key => key.Version.Key == blocking) ?? throw Refused(
+                $"{setup.Name} applies no more writes until the key {LostKey.GetName(blocking)} is given up; name that key too");
+            chosen = [needed, .. chosen.Where(key => key != needed)];
+        }
+
+        await CheckMembersAsync(blockedIndex, ignoresAbsent, cancellationToken).ConfigureAwait(false);
+        var count = Split(blockedIndex, chosen).Values.Length;
+        var keys = await KeepLostAsync(chosen[..count], cancellationToken).ConfigureAwait(false);
+        if (keys.Count == 0 || (blockedIndex > 0 && keys[0] != chosen[0])) return new([], 0, HasMore: true);
+        var result = await node.ProposeAsync(Split(blockedIndex, keys).Encode(), cancellationToken).ConfigureAwait(false);
+        if (result.Error is { } error) throw new QuorumException(QuorumError.Refused, error);
+        return new(keys, blockedIndex, count < chosen.Count);
+    }
+
+    private static QuorumException Refused(string reason) => new(QuorumError.Refused, $"{reason}. Nothing was changed");
+
+    private GiveUpCommand Split(long blockedIndex, List<LostKey> keys) => GiveUpCommand
+        .Split(blockedIndex, keys.Select(key => (key.Version.Key, key.Version.ModRevision)), setup.Options.Limits.RequestSizeBytes / 2)
+        .First();
+
+    /// <summary>An entry that a member has applied must not be refused, because a client may have seen its result.</summary>
+    private async Task CheckMembersAsync(long blockedIndex, bool ignoresAbsent, CancellationToken cancellationToken)
+    {
+        var members = (await ((IServedNode)node).SurveyAsync(cancellationToken).ConfigureAwait(false)).Members;
+        var absent = string.Join(", ", members.Where(member => member.Summary is null).Select(member => member.Member.Name));
+        if (absent.Length > 0 && !ignoresAbsent)
+            throw Refused($"{absent} did not answer, and may still have the values. Start all members, or add --without-absent");
+        if (blockedIndex > 0 && members.FirstOrDefault(member => member.Summary?.AppliedIndex >= blockedIndex) is { Member: var ahead })
+        {
+            throw Refused(
+                $"{ahead.Name} has applied the write that blocks {setup.Name}. Run this command with --endpoints {ahead.ClientAddress}");
+        }
+    }
+
+    /// <summary>Asks the members once more, because one with the value may have returned since the last attempt.</summary>
+    private async Task<List<LostKey>> KeepLostAsync(List<LostKey> keys, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await Task.WhenAll(keys.Select(key => Values!.Damaged.Report(key.Version)))
+                .WaitAsync(setup.Options.Limits.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
+            return keys.FindAll(key => Values!.Damaged.Lost.Contains(key.Version));
+        }
+        catch (TimeoutException)
+        {
+            throw Refused("the other members did not say whether they have the values. If a majority is lost for good, use `aq recover`");
+        }
+    }
+}

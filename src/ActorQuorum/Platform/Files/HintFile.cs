@@ -1,0 +1,44 @@
+using System.Text;
+
+namespace ActorQuorum.Platform.Files;
+
+/// <summary>A small text file that a node can do without. A disk error therefore never stops the node.</summary>
+internal static class HintFile
+{
+    private const int MaxBytes = 16 << 10;
+
+    /// <summary>Returns null if the file is missing or cannot be read.</summary>
+    public static string? Read(IFileSystem files, string path)
+    {
+        try
+        {
+            using var file = files.OpenRead(path);
+            var bytes = new byte[Math.Min(file.Length, MaxBytes)];
+            return Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes));
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
+    }
+
+    public static bool TryWrite(IFileSystem files, string path, string text, bool isDurable)
+    {
+        try
+        {
+            var directory = Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".";
+            if (isDurable) files.CreateDirectory(directory);
+            files.Delete(path);
+            using var file = files.Open(path, create: true);
+            file.Append(Encoding.UTF8.GetBytes(text));
+            if (!isDurable) return true;
+            file.Flush();
+            files.FlushDirectory(directory);
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Requests;
+
+namespace ActorQuorum.StateMachine;
+
+/// <content>Gets past values that no member has any more (docs/values.md, "Damage").</content>
+internal sealed partial class KeyValueStore
+{
+    private const int Unavailable = 14;
+
+    private static readonly Refusal s_answerDamaged =
+        new(Unavailable, $"{EtcdErrors.TookEffect}, but its answer contains a lost value; see `aq status`");
+
+    /// <summary>The budget of a blocked command that is being tried without its answer.</summary>
+    private (MemoryBudget? Memory, bool IsOmitted) _omitted;
+    private bool _refusesWrite;
+
+    public bool IsAnswerOmitted => _omitted.IsOmitted;
+
+    /// <summary>Makes the blocked command skip its answer, or build it again. The effect of a command never depends on that.</summary>
+    public void OmitAnswer(bool omits)
+    {
+        if (omits == _omitted.IsOmitted) return;
+        (_answerMemory, _omitted) = (_omitted.Memory, (omits ? _answerMemory : null, omits));
+    }
+
+    /// <summary>Refuses a write, whether or not this member could apply it. Returns null if the write has already changed keys.</summary>
+    /// <param name="index">The log index of the command.</param>
+    /// <param name="command">The command. It may have begun, but no background work may be running.</param>
+    public CommandResult? Refuse(long index, ReadOnlyMemory<byte> command)
+    {
+        if (_longWrite is not null) return null;
+        if (IsUnfinished)
+        {
+            _forked = null;
+            return RefuseBlocked();
+        }
+
+        _refusesWrite = true;
+        var result = Begin(index, command);
+        _refusesWrite = false;
+        return result;
+    }
+
+    /// <summary>
+    /// Makes versions unreadable: it deletes the keys that still have them, and compacts the history just far enough. Versions that are
+    /// already unreadable are skipped, so a repetition changes nothing.
+    /// </summary>
+    public void GiveUp(IEnumerable<(byte[] Key, long Revision)> values)
+    {
+        var (oldestKept, hasDeleted) = (_compacted.Value, false);
+        foreach (var (key, revision) in values)
+        {
+            if (!_index.Current.TryFind(key, Math.Max(revision, _compacted.Value), out var lost) || lost.Newest.ModRevision != revision)
+                continue;
+            var successor = _index.Current.All(key).First().Newest;
+            if (successor == lost.Newest)
+            {
+                _index.Delete(key, oldestKept = _revision + 1);
+                hasDeleted = true;
+                continue;
+            }
+
+            while (successor.Older!.ModRevision > revision) successor = successor.Older;
+            oldestKept = Math.Max(oldestKept, successor.ModRevision);
+        }
+
+        if (hasDeleted) AdvanceRevision();
+        if (oldestKept > _compacted.Value) CompactTo(oldestKept);
+    }
+
+    private CommandResult GiveUp(ReadOnlyMemory<byte> request)
+    {
+        if (GiveUpCommand.Read(request.Span) is not { } command) return Refusal.MalformedMessage.At(_revision);
+        GiveUp(command.Values);
+        return Answer(default);
+    }
+
+    /// <summary>The caller must not mistake an omitted answer for an empty one.</summary>
+    private CommandResult? EndOmission(CommandResult? result)
+    {
+        if (result is null || !_omitted.IsOmitted) return result;
+        _omitted = default;
+        return result.IsSuccess ? s_answerDamaged.At(result.Revision) : result;
+    }
+}

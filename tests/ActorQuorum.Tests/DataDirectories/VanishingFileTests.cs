@@ -1,0 +1,120 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Tests.Values;
+
+namespace ActorQuorum.Tests.DataDirectories;
+
+/// <summary>Files of a running node go away.</summary>
+public sealed class VanishingFileTests : IAsyncLifetime
+{
+    private readonly UncachedCluster _cluster = new(1);
+
+    private string Root => _cluster.GetDirectory("n1");
+
+    private string[] Segments => [.. Directory.GetFiles(Path.Combine(Root, "log")).Order(StringComparer.Ordinal)];
+
+    public Task InitializeAsync() => _cluster.StartAllAsync(Quick);
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task An_emptied_directory_takes_no_write_and_founds_no_cluster_until_the_operator_agrees()
+    {
+        await _cluster["n1"].Store.PutAsync("a", "1").InTime();
+        Directory.Delete(Path.Combine(Root, "log"), recursive: true);
+        foreach (var path in Directory.GetFiles(Root).Where(path => Path.GetFileName(path) != "files-lost")) File.Delete(path);
+
+        await Should.ThrowAsync<QuorumException>(() => _cluster["n1"].Store.PutAsync("b", "2").InTime());
+        (await StopsAsync()).ShouldContain("restore a backup");
+
+        var refusal = await Should.ThrowAsync<DataDirectoryException>(() => _cluster.StartAsync("n1", Quick));
+        File.Delete(refusal.Message.Split("To start an empty cluster, delete ")[1].TrimEnd('.'));
+        await _cluster.StartAsync("n1", Quick);
+        (await _cluster.GetAsync("n1", "a")).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task An_older_copy_of_the_segment_takes_no_write_and_does_not_start()
+    {
+        var older = Read(Segments[^1]);
+        await _cluster["n1"].Store.PutAsync("a", "1").InTime();
+        var newest = Read(Segments[^1]);
+        await File.WriteAllBytesAsync($"{Root}.copy", older);
+        File.Delete(Segments[^1]);
+        File.Move($"{Root}.copy", Path.Combine(Root, "log", "0000000000000001.wal"));
+
+        await Should.ThrowAsync<QuorumException>(() => _cluster["n1"].Store.PutAsync("b", "2").InTime());
+        await StopsAsync();
+        (await Should.ThrowAsync<DataDirectoryException>(() => _cluster.StartAsync("n1", Quick))).Message.ShouldContain("is older than");
+
+        await File.WriteAllBytesAsync(Segments[^1], newest);
+        await _cluster.StartAsync("n1", Quick);
+        (await _cluster.GetAsync("n1", "a")).ShouldBe("1");
+        _cluster.Loggers.Has("lost files of its data directory").ShouldBeTrue();
+        File.Exists(Path.Combine(Root, "files-lost")).ShouldBeFalse();
+    }
+
+    [Theory]
+    [InlineData("lock")]
+    [InlineData("log/0000000000000001.wal")]
+    public async Task An_idle_node_stops_without_its_lock_or_an_old_segment(string name)
+    {
+        // Windows does not let anyone delete the lock.
+        if (name == "lock" && OperatingSystem.IsWindows()) return;
+        while (Segments.Length < 2) await _cluster["n1"].Store.PutAsync("a", new string('a', 40_000)).InTime();
+        var path = Path.GetFullPath(name, Root);
+        File.Delete(path);
+
+        (await StopsAsync()).ShouldContain($"{path} is missing");
+    }
+
+    [Fact]
+    public async Task A_lost_identity_and_a_lost_snapshot_are_written_again()
+    {
+        await _cluster.StopAsync("n1");
+        await _cluster.StartAsync("n1", options => Quick(options) with { Snapshot = new() { Entries = 1, TrailingEntries = 0 } });
+        var value = await _cluster.PutAsync("a");
+        await _cluster.SnapshotAsync("n1");
+        var (identity, index) = (Path.Combine(Root, IdentityFile.Name), _cluster["n1"].Status.AppliedIndex);
+        File.Delete(identity);
+        foreach (var path in Directory.GetFiles(Path.Combine(Root, "snapshots"), "*.snap")) File.Delete(path);
+
+        await Eventually.ShouldBeAsync(() => File.Exists(identity) && _cluster.HasSnapshot("n1", index), "both are back");
+        await _cluster.StopAsync("n1");
+        await _cluster.StartAsync("n1", Quick);
+        (await _cluster.GetAsync("n1", "a")).ShouldBe(value);
+    }
+
+    [Fact]
+    public async Task A_deleted_value_file_is_reported_and_takes_no_more_values()
+    {
+        var value = await _cluster.PutAsync("a");
+        (await _cluster.GetAsync("n1", "a")).ShouldBe(value);
+        File.Delete(Directory.GetFiles(Path.Combine(Root, "values")).Single());
+
+        await Eventually.ShouldBeAsync(() => _cluster["n1"].LostKeys.List().Exists(key => key.Name == "a"), "the value is known as lost");
+        value = await _cluster.PutAsync("b");
+        (await _cluster.GetAsync("n1", "b")).ShouldBe(value);
+    }
+
+    private static NodeOptions Quick(NodeOptions options) => options with
+    {
+        Election = new() { Heartbeat = TimeSpan.FromMilliseconds(10), Timeout = TimeSpan.FromMilliseconds(100) },
+        Log = options.Log with { SegmentSizeBytes = 64 << 10 },
+    };
+
+    private static byte[] Read(string path)
+    {
+        using var file = LocalFile.OpenRead(path);
+        var bytes = new byte[file.Length];
+        return bytes[..file.Read(0, bytes)];
+    }
+
+    private async Task<string> StopsAsync()
+    {
+        var failure = await Should.ThrowAsync<DataDirectoryException>(() => _cluster["n1"].Completion.InTime());
+        await _cluster.StopAsync("n1");
+        return failure.Message;
+    }
+}
