@@ -1,7 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using ActorQuorum.NodeState;
-using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.StateMachine;
 
