@@ -7,10 +7,10 @@ namespace ActorQuorum.EndToEnd.Tests.BadInput;
 /// <summary>Clients that connect and do nothing.</summary>
 public sealed class ManyConnectionsTests
 {
-    private const int OpenFiles = 400;
+    private const int OpenFiles = 320;
 
     [SkippableFact]
-    public async Task Idle_connections_do_not_exhaust_file_descriptors()
+    public async Task Idle_connections_and_value_files_do_not_exhaust_file_descriptors()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux limits the files of a process in this way.");
         await using var cluster = new RealCluster(1, "actorquorum.storage.segment-size = 64KiB");
@@ -19,6 +19,7 @@ public sealed class ManyConnectionsTests
         await cluster.StartAsync();
         await node.Process!.WaitForOutputAsync($"This process can open {OpenFiles} files");
 
+        for (var i = 0; i < OpenFiles / 2; i++) await node.PutAsync($"stored{i}", new string('x', 270_000));
         var idle = new List<Socket>();
         try
         {

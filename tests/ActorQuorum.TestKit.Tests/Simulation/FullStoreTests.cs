@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class FullStoreTests
 {
-    public static TheoryData<ulong> Seeds { get; } = [.. Enumerable.Range(1, 3).Select(seed => (ulong)seed)];
+    public static TheoryData<ulong> Seeds { get; } = [.. Enumerable.Range(1, 8).Select(seed => (ulong)seed)];
 
     [Theory]
     [MemberData(nameof(Seeds))]

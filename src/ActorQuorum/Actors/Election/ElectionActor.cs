@@ -18,6 +18,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
     private readonly LagWatch _lag = new(node);
+    private readonly LogRoom _room = new(node);
     private readonly NodeFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
     private readonly GiveUpTracker _giveUps = new(context, node, core);
@@ -66,6 +67,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         var before = node.View.Core;
         var status = Publish(effects);
         _messages.Sent(effects);
+        _room.EndTurn(status.LastIndex);
 
         // The leader writes to disk in parallel with its followers. Only messages that depend on the write wait for it.
         foreach (var message in effects.Messages) Send(message);
@@ -101,6 +103,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
 
     private void OnReceived(Received input)
     {
+        if (input.Message is AppendEntries append && !_room.Accepts(append, core.Log.LastIndex)) return;
         _messages.Received(input.Message);
         if (input.Message is HeartbeatReply reply)
         {

@@ -46,7 +46,11 @@ internal sealed class ReceivedSnapshot(NodeSetup node, SnapshotDisk disk, Transf
         import.ReadHead(node.Store.Commands.SupportedLevel);
         Head = head with { HasReferences = import.HasReferences };
         Write(import);
-        if (node.Reload is null || current.SizeBytes + import.RestoreBytes <= node.Options.Log.GetInstallBytes()) Load(current.View);
+
+        // A restart would gain little if the current state is small.
+        var limitBytes = node.Options.Log.GetInstallBytes();
+        if (node.Reload is null || current.SizeBytes < limitBytes / 8 || current.SizeBytes + import.RestoreBytes <= limitBytes)
+            Load(current.View);
         return null;
     }
 

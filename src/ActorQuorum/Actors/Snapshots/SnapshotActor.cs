@@ -76,7 +76,7 @@ internal sealed class SnapshotActor : TurnActor
     protected override void EndTurn()
     {
         _files?.Continue();
-        _values?.Continue();
+        if (!_receiver.HasDiscarded) _values?.Continue();
         _taker.Continue();
         _sender.Continue();
         _hasher.Continue();

@@ -15,6 +15,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
 {
     private readonly ByteRateLimiter _writeRate = new(node.SnapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
+    private long _previousIndex = node.Storage.Durable.Snapshot.Index;
 
     /// <summary>Raised with the new snapshot.</summary>
     public event Action<SnapshotFile>? Placed;
@@ -126,6 +127,10 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
             node.Name, draft.Head.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
         if (node.Snapshots is not null) context.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
+
+        // Followers that keep up still find the entries since the previous snapshot.
+        if (node.Disk?.MustTrim(node.View.LogSizeBytes) == true) context.Election.Tell(new EntryUnusable(_previousIndex));
+        _previousIndex = draft.Head.Index;
         context.Storage.Tell(new SnapshotEnded(elapsed));
         Placed?.Invoke(draft.Placed!);
         disk.CleanUp();

@@ -32,6 +32,8 @@ internal sealed class ValueReclaimer(NodeContext context, NodeSetup node, Snapsh
     /// <summary>Four batches of values: 1 MiB by default.</summary>
     private long StepBytes => 4L * values.Options.BatchBytes;
 
+    private bool IsShort => node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsCrowded: true };
+
     public void Continue()
     {
         if (!_isBusy && context.Now >= _nextLook) Look();
@@ -57,7 +59,8 @@ internal sealed class ValueReclaimer(NodeContext context, NodeSetup node, Snapsh
         {
             _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0)
             {
-                SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + SnapshotDisk.PieceBytes : 0,
+                IsUrgent = IsShort,
+                SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + disk.IndexPieceBytes : 0,
             };
         }
     }
@@ -82,8 +85,7 @@ internal sealed class ValueReclaimer(NodeContext context, NodeSetup node, Snapsh
     {
         var usedBytes = node.View.State.View.Index.Sizes.DiskBytes - values.New.SizeBytes;
         var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
-        var isShort = node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsNearReserve: true };
-        return garbageBytes >= Math.Max(SmallBytes, isShort ? 0 : usedBytes / 2) || HasManySmall(files);
+        return garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) || HasManySmall(files);
     }
 
     private bool HasManySmall(List<ValueFile> files) =>

@@ -26,8 +26,7 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
 
     public void Add(PersistRequest persist)
     {
-        // An entry is written to the log, and its value to a value file.
-        foreach (var entry in persist.Entries) node.Disk?.Spend(2L * entry.SizeBytes);
+        node.Disk?.Spend(GetSize(persist));
         lock (_gate)
         {
             if (_closed is null) _next.Add(persist);
@@ -56,6 +55,13 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
     }
 
     private static bool IsEmpty(PersistRequest persist) => persist is { State: null, Base: null, TruncateFrom: 0, Entries.IsEmpty: true };
+
+    private static long GetSize(PersistRequest persist)
+    {
+        var sizeBytes = 0L;
+        foreach (var entry in persist.Entries) sizeBytes += entry.SizeBytes;
+        return sizeBytes;
+    }
 
     private bool TryEnter()
     {
@@ -92,6 +98,7 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
         context.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
         foreach (var persist in _writing)
         {
+            node.Disk?.OnWritten(GetSize(persist));
             foreach (var message in persist.OnceDurable)
             {
                 var wasSent = node.Peers.Send(message);

@@ -50,9 +50,11 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
 
-    /// <summary>Whether the disk is short of space, and a snapshot would be smaller than the log that it replaces.</summary>
-    private bool WouldFreeDisk => (node.View.DiskSpace != DiskSpace.Enough || node.Disk?.IsLogTooLong(_bytesSince) == true)
-        && _bytesSince > node.View.State.SizeBytes;
+    /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
+    private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.SizeBytes;
+
+    /// <summary>Whether the log takes space that the store needs. A snapshot that is smaller than that log then has no pause.</summary>
+    private bool IsLogTooLong => node.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > node.View.State.SizeBytes;
 
     /// <summary>
     /// Whether the node replays its log, and has room to finish that first. A snapshot would slow the replay down, and be outdated at once.
@@ -94,7 +96,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
 
     public void TakeIfDue()
     {
-        if (_isCapturing || _applied.Index == 0 || !(_isRequested || (IsDue() && !WaitsForReplay))) return;
+        if (_isCapturing || _applied.Index == 0 || !(_isRequested || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
         Restart(Metadata);
         if (node.Snapshots is null && !_isRequested)
         {

@@ -38,6 +38,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     private DiskSpace _space;
     private long _freeBytes = -1;
     private long _spentBytes;
+    private long _unwrittenBytes;
     private long _storeBytes;
     private long _reclaimBytes;
     private long _capacityBytes = long.MaxValue;
@@ -50,6 +51,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
 
     /// <summary>The free space as last measured. Null if it was never measured.</summary>
     public long? FreeBytes => Volatile.Read(ref _freeBytes) is var bytes and >= 0 ? bytes : null;
+
+    /// <summary>The free space without what was taken since the measurement.</summary>
+    public long? UnspentBytes => FreeBytes - Volatile.Read(ref _spentBytes);
 
     /// <summary>Whether less than twice the reserve was free at the last measurement.</summary>
     public bool IsNearReserve => FreeBytes - KeptBytes < 2 * reserveBytes;
@@ -89,17 +93,33 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
             Math.Max(0, capacity - reserveBytes) / 4)
         : long.MaxValue;
 
-    /// <summary>Whether the disk is too small for the usual log, and these entries take half of the space that the log gets.</summary>
-    public bool IsLogTooLong(long sizeBytes) => LogBytes is var logBytes && logBytes < UsualLogBytes && sizeBytes > logBytes / 2;
+    /// <summary>Whether entries of this size take half of the log's largest share, or much of the free space.</summary>
+    public bool IsLogTooLong(long sizeBytes) =>
+        sizeBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor / 2
+        || sizeBytes > Math.Max(FreeBytes / 4 ?? long.MaxValue, reserveBytes);
 
-    /// <summary>Notes bytes that are about to be written. The disk is measured again before they can use up much of its room.</summary>
-    public void Spend(long bytes) => _spentBytes += bytes;
+    /// <summary>Whether a log of this size must give up the entries that it keeps for followers.</summary>
+    public bool MustTrim(long logBytes) =>
+        logBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor * 2 || (IsCrowded && logBytes > LogBytes);
+
+    /// <summary>
+    /// Takes space for entries that are about to be written, to the log and to a value file. The disk is measured again before they can use
+    /// up much of its room.
+    /// </summary>
+    public void Spend(long entryBytes)
+    {
+        Interlocked.Add(ref _unwrittenBytes, entryBytes);
+        Volatile.Write(ref _spentBytes, _spentBytes + (2 * entryBytes));
+    }
+
+    /// <summary>Called on the log's thread. From now on, a measurement includes these entries.</summary>
+    public void OnWritten(long entryBytes) => Interlocked.Add(ref _unwrittenBytes, -entryBytes);
 
     public DiskSpace Measure()
     {
         var isFresh = _measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period;
         if (isFresh && _spentBytes <= Math.Max(_freeBytes - KeptBytes - reserveBytes, reserveBytes / 2) / ShareDivisor) return _space;
-        (_measuredAt, _spentBytes) = (time.GetTimestamp(), 0);
+        (_measuredAt, _spentBytes) = (time.GetTimestamp(), Volatile.Read(ref _unwrittenBytes));
         var (use, freeBytes) = (MeasureUse?.Invoke() ?? default, files.GetFreeBytes(directory));
         _storeBytes = use.StoreBytes;
         UpdateCapacity(Math.Min(freeBytes, UnlimitedBytes) + use.OwnBytes + TransferBytes, _measuredAt.Value);

@@ -1,0 +1,47 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.NodeState;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Drops the leader's entries while the disk has no room for them, because a failed write to the log would stop the node. The leader sends
+/// them again, as after any lost message. Small messages always pass, because they may be the deletes that free space.
+/// </summary>
+internal sealed class LogRoom(NodeSetup node)
+{
+    private const int SmallBytes = 96 << 10;
+
+    /// <summary>What was accepted in this turn, and has not reached the disk's account yet.</summary>
+    private long _acceptedBytes;
+    private long _droppedIndex;
+
+    public bool Accepts(AppendEntries append, long lastIndex)
+    {
+        if (node.Disk is not { } disk || append.Entries is not [.., var last]) return true;
+        var sizeBytes = 0L;
+        foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
+
+        // Committed entries can wait for a snapshot that trims the log, and that snapshot needs half of the reserve.
+        var keptBytes = node.Options.Log.ReserveBytes / 4 * (last.Index <= append.CommitIndex ? 3 : 1);
+        if (sizeBytes <= SmallBytes || !(disk.UnspentBytes - _acceptedBytes - sizeBytes < keptBytes))
+        {
+            _acceptedBytes += sizeBytes;
+            return true;
+        }
+
+        if (last.Index <= lastIndex) return false;
+        _droppedIndex = lastIndex + 1;
+        node.View.Problems.Set(new(
+            ProblemKind.CannotCatchUp, $"{node.Name} is behind, because its disk has no room for more entries of the log.",
+            "Free space on its disk, or enlarge the disk. Alternatively, stop the member and run `aq reset`."));
+        return false;
+    }
+
+    public void EndTurn(long lastIndex)
+    {
+        _acceptedBytes = 0;
+        if (_droppedIndex == 0 || lastIndex < _droppedIndex) return;
+        _droppedIndex = 0;
+        node.View.Problems.Clear(ProblemKind.CannotCatchUp);
+    }
+}
