@@ -3,8 +3,8 @@ namespace ActorQuorum;
 /// <summary>Something that is wrong with a running member, and what to do about it.</summary>
 /// <param name="Member">The member that reports the problem.</param>
 /// <param name="Kind">A fixed name, such as <c>lost-values</c> or <c>starting</c>. Later releases can add names.</param>
-/// <param name="Description">What is wrong, as a sentence that names the member.</param>
-/// <param name="Remedy">What the operator should do.</param>
+/// <param name="Description">A sentence that names the member and the problem.</param>
+/// <param name="Remedy">Advice for the operator.</param>
 public sealed record MemberProblem(MemberId Member, string Kind, string Description, string Remedy)
 {
     /// <summary>Whether the member still serves all requests despite the problem.</summary>

@@ -7,7 +7,7 @@ internal sealed class Check(string name)
 {
     public string Name => name;
 
-    /// <summary>What was measured. Empty if nothing could be checked.</summary>
+    /// <summary>The measurements. Empty if nothing could be checked.</summary>
     public List<string> Facts { get; } = [];
 
     public List<Finding> Findings { get; } = [];

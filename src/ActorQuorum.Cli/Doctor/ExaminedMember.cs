@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>What <c>aq doctor</c> has learned about one member.</summary>
+/// <summary>The answers of one member to <c>aq doctor</c>.</summary>
 /// <param name="Name">The member's name, or its address if the member list is unknown.</param>
 /// <param name="Address">The client address. Null if the member has none.</param>
 internal sealed record ExaminedMember(string Name, string? Address)

@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace ActorQuorum.NodeState;
 
-/// <summary>What can be wrong with a node that keeps running. The names are published, so they never change.</summary>
+/// <summary>The problems that a running node can have. The names are published, so they never change.</summary>
 internal enum ProblemKind
 {
     /// <summary>No member can supply a damaged value.</summary>
@@ -33,8 +33,8 @@ internal enum ProblemKind
 }
 
 /// <param name="Kind">The kind of problem.</param>
-/// <param name="Description">What is wrong, as a sentence that names the member.</param>
-/// <param name="Remedy">What the operator should do, as a sentence.</param>
+/// <param name="Description">A sentence that names the member and the problem.</param>
+/// <param name="Remedy">Advice for the operator, as a sentence.</param>
 internal sealed record NodeProblem(ProblemKind Kind, string Description, string Remedy);
 
 internal static class ProblemKinds
