@@ -34,6 +34,7 @@ internal sealed partial class RaftCore
 
             while (follower.NextIndex <= _log.LastIndex
                 && follower.InFlightCount < _options.AppendWindow
+                && (follower.InFlightCount == 0 || GetInFlightBytes(follower) < _options.AppendWindowBytes)
                 && GetAppendBudget(follower) is > 0 and var sizeBytes)
             {
                 var entries = TakeEntries(follower, sizeBytes);
@@ -43,6 +44,9 @@ internal sealed partial class RaftCore
             }
         }
     }
+
+    private long GetInFlightBytes(Progress follower) =>
+        _log.SizeBetween(Math.Max(follower.MatchIndex, _log.BaseIndex), follower.NextIndex - 1);
 
     /// <summary>
     /// Sends a single AppendEntries to find where the logs match. The probe is empty if the follower is unreachable or may still be

@@ -46,6 +46,9 @@ internal sealed record RaftOptions
     /// <summary>The maximum number of in-flight AppendEntries per follower.</summary>
     public int AppendWindow { get; init; } = 64;
 
+    /// <summary>No further AppendEntries is sent while the entries in flight to a follower have this size.</summary>
+    public long AppendWindowBytes { get; init; } = long.MaxValue;
+
     /// <summary>
     /// The maximum combined rate, in bytes per second, at which lagging followers receive committed entries. Followers needed for a
     /// quorum are exempt. If the log grows quickly, the limit rises to twice its growth rate.

@@ -4,49 +4,56 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Buffers outgoing frames in pooled memory.</summary>
+/// <summary>Buffers outgoing frames in pooled slices. A single growing array would need up to three times their size.</summary>
 internal sealed class SendBuffer
 {
-    private const int InitialBytes = 16 << 10;
-    private const int MaxRetainedBytes = 128 << 10;
+    /// <summary>The maximum size of one write. The receiver must read this many bytes within the stall timeout.</summary>
+    private const int SliceBytes = 128 << 10;
 
-    private byte[] _bytes = [];
+    private readonly List<byte[]> _slices = [];
 
     public int Count { get; private set; }
 
     public int Frames { get; private set; }
 
-    public ReadOnlyMemory<byte> Written => _bytes.AsMemory(0, Count);
+    public int Slices => (Count + SliceBytes - 1) / SliceBytes;
+
+    public ReadOnlyMemory<byte> GetSlice(int number) => _slices[number].AsMemory(0, Math.Min(SliceBytes, Count - (number * SliceBytes)));
 
     public void Append(ByteString payload)
     {
-        var frameBytes = FrameBuffer.PrefixBytes + payload.Length;
-        if (_bytes.Length - Count < frameBytes) Grow(Count + frameBytes);
-        BinaryPrimitives.WriteUInt32LittleEndian(_bytes.AsSpan(Count), (uint)payload.Length);
-        payload.Span.CopyTo(_bytes.AsSpan(Count + FrameBuffer.PrefixBytes));
-        Count += frameBytes;
+        Span<byte> prefix = stackalloc byte[FrameBuffer.PrefixBytes];
+        BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)payload.Length);
+        Append(prefix);
+        Append(payload.Span);
         Frames++;
     }
 
-    /// <summary>Removes the bytes, and returns the memory to the pool if the buffer is large.</summary>
-    public void Clear()
+    /// <summary>Removes the bytes, and returns all slices but the first to the pool.</summary>
+    public void Clear() => Clear(keptSlices: 1);
+
+    public void Release() => Clear(keptSlices: 0);
+
+    private void Clear(int keptSlices)
     {
         (Count, Frames) = (0, 0);
-        if (_bytes.Length > MaxRetainedBytes) Release();
+        for (var last = _slices.Count - 1; last >= keptSlices; last--)
+        {
+            ArrayPool<byte>.Shared.Return(_slices[last]);
+            _slices.RemoveAt(last);
+        }
     }
 
-    public void Release()
+    private void Append(ReadOnlySpan<byte> bytes)
     {
-        (Count, Frames) = (0, 0);
-        if (_bytes.Length > 0) ArrayPool<byte>.Shared.Return(_bytes);
-        _bytes = [];
-    }
-
-    private void Grow(int size)
-    {
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Max(InitialBytes, Math.Max(size, (int)Math.Min(2L * Count, Array.MaxLength))));
-        _bytes.AsSpan(0, Count).CopyTo(larger);
-        if (_bytes.Length > 0) ArrayPool<byte>.Shared.Return(_bytes);
-        _bytes = larger;
+        while (!bytes.IsEmpty)
+        {
+            var (number, offset) = Math.DivRem(Count, SliceBytes);
+            if (number == _slices.Count) _slices.Add(ArrayPool<byte>.Shared.Rent(SliceBytes));
+            var length = Math.Min(bytes.Length, SliceBytes - offset);
+            bytes[..length].CopyTo(_slices[number].AsSpan(offset));
+            bytes = bytes[length..];
+            Count += length;
+        }
     }
 }

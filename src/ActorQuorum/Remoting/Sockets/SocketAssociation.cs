@@ -17,9 +17,6 @@ internal sealed class SocketAssociation : AssociationHandle
     // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
     private const int HeaderBytes = 64;
 
-    // The maximum size of one write. The receiver must read this many bytes within the stall timeout.
-    private const int SliceBytes = 256 << 10;
-
     private readonly Stream _stream;
     private readonly FrameBuffer _received;
     private readonly SocketTransport _transport;
@@ -148,9 +145,9 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             do
             {
-                for (var rest = _sending.Written; rest.Length > 0; rest = rest[Math.Min(SliceBytes, rest.Length)..])
+                for (var slice = 0; slice < _sending.Slices; slice++)
                 {
-                    var write = _stream.WriteAsync(rest[..Math.Min(SliceBytes, rest.Length)]);
+                    var write = _stream.WriteAsync(_sending.GetSlice(slice));
                     if (write.IsCompletedSuccessfully) write.GetAwaiter().GetResult();
                     else await write.AsTask().WaitAsync(_transport.Options.StallTimeout).ConfigureAwait(false);
                 }

@@ -49,6 +49,18 @@ public sealed class PipelineTests
     }
 
     [Fact]
+    public void The_entries_in_flight_are_limited_in_size()
+    {
+        var size = Logs.CreateEntry(1, 1).SizeBytes;
+        var node = SettledLeader(o => o with { AppendSizeBytes = size, AppendWindowBytes = size * 2 });
+        node.Propose(1, 2, 3, 4, 5);
+        node.Peer(2).Take().Count.ShouldBe(2);
+        node.Receive(node.Peer(2).Acknowledges(1, 2));
+        node.Peer(2).Take<AppendEntries>().PreviousIndex.ShouldBe(3);
+        node.Peer(2).Take().ShouldBeEmpty();
+    }
+
+    [Fact]
     public void A_batch_is_limited_in_size_but_has_at_least_one_entry()
     {
         var size = Logs.CreateEntry(1, 1).SizeBytes;
