@@ -127,7 +127,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, DescriptorAccount.Process, log);
         var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers);
-        var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers);
+        var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers) { Memory = null };
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
         var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log);

@@ -28,8 +28,8 @@ namespace ActorQuorum.Server;
 /// <summary>All gRPC services of a node. A service that is added here is also available to the JSON gateway.</summary>
 internal sealed class ServerServices : IDisposable
 {
-    // Size limits for messages on request streams. They are small because gRPC buffers each message until it is complete, without
-    // charging it to the memory budget. The connection's flow-control window limits the total that is buffered.
+    // Size limits for messages on request streams. They are small because gRPC buffers each message until it is complete, and only
+    // its connection is charged for that.
     private const int LeaseMessageBytes = 1 << 10;
     private const int HealthMessageBytes = 1 << 10;
     private const int WatchMessageBytes = 64 << 10;
@@ -50,12 +50,12 @@ internal sealed class ServerServices : IDisposable
         Streams = new(budget, access);
         _interceptor = new CallInterceptor(access, Startup, Clients, log);
         Methods = new GatewayMethods(_interceptor);
-        var memory = new AnswerMemory(budget);
+        var memory = new AnswerMemory(budget, time);
         Add(new KeyValueService(node, access, limits.RequestSizeBytes, memory), KeyValueBase.BindService);
-        Add(new LeaseService(node, access, memory), Lease.BindService);
-        Add(
-            new WatchService(node, access, new() { EventMemory = budget, WatchMemory = new(budget.LimitBytes / 4, budget) }, time),
-            WatchBase.BindService);
+        var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, limits.PendingRequests / 4), Clients);
+        Add(new LeaseService(node, access, memory, keepAlives), Lease.BindService);
+        var watches = new WatchServiceOptions { EventMemory = budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches };
+        Add(new WatchService(node, access, watches, time), WatchBase.BindService);
         Add(new ClusterService(node, access, isTls), Cluster.BindService);
         Add(new AuthService(node, access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         Add(new MaintenanceService(node, time), Maintenance.BindService);

@@ -7,6 +7,7 @@ using ActorQuorum.Requests;
 using ActorQuorum.Server.Tests.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Tests;
@@ -32,6 +33,9 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     /// <summary>The total number of requests that have been blocked so far.</summary>
     public int BlockedCount => Volatile.Read(ref _blockedCount);
+
+    /// <summary>Whether all queries are answered as for a lease that does not exist.</summary>
+    public bool MissesLeases { get; set; }
 
     public int Waiting => Volatile.Read(ref _waiting);
 
@@ -118,6 +122,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         LastConsistency = consistency;
+        if (MissesLeases) return Task.FromResult(Refusal.NoSuchLease.At(0));
         return AnswerAsync(
             () => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
     }

@@ -212,7 +212,10 @@ public sealed class QuorumStore
     /// <param name="cancellationToken">Cancels the watch.</param>
     /// <returns>The changes. The sequence never ends, except with an exception.</returns>
     /// <exception cref="CompactedException">The next changes were compacted before they were read.</exception>
-    /// <exception cref="QuorumException">The node has stopped (<see cref="QuorumError.Stopped"/>). Continue on another node.</exception>
+    /// <exception cref="QuorumException">
+    /// The node has stopped (<see cref="QuorumError.Stopped"/>): continue on another node. Or the values of one revision do not fit into
+    /// the memory of an embedded node (<see cref="QuorumError.TooLarge"/>): read the keys again.
+    /// </exception>
     /// <exception cref="NotSupportedException">The store belongs to an <see cref="IQuorumNode"/> that does not support watches.</exception>
     public IAsyncEnumerable<StoreChanges> WatchAsync(StoreRange range, long fromRevision = 0, CancellationToken cancellationToken = default)
     {

@@ -12,6 +12,9 @@ internal sealed class GatewayCallContext(HttpContext http, string method, DateTi
     // ServerCallContextExtensions.GetHttpContext looks here.
     private readonly Dictionary<object, object> _state = new() { ["__HttpContext"] = http };
 
+    /// <summary>Counts a response that the service writes to the body itself.</summary>
+    public Action<int>? RecordSent { get; set; }
+
     protected override string MethodCore => method;
 
     protected override string HostCore => http.Request.Host.Value ?? "";

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using System.IO.Compression;
 using System.Security.Cryptography;
+using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Dashboard;
@@ -63,7 +64,7 @@ internal sealed class PageFile
         if (isCompressed) response.Headers.ContentEncoding = "gzip";
         response.ContentType = _type;
         response.ContentLength = body.Length;
-        await response.BodyWriter.WriteAsync(body, context.RequestAborted);
+        await HttpReply.WriteInPiecesAsync(context, body);
     }
 
     private static FrozenDictionary<string, PageFile> ReadAll()

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Node;
-using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -63,9 +62,18 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         var caller = access.GetCaller(context);
         if (isSerializable) access.CheckUser(caller);
         var query = Command.AddPrefix(request, kind, caller);
-        var result = await (_batched?.QueryInBatchAsync(query, consistency, context.CancellationToken)
-            ?? node.QueryAsync(query, consistency, context.CancellationToken));
-        return CreateAnswer(result, context, Refusal.NoMemory);
+        for (var attempt = 1; ; attempt++)
+        {
+            var result = await (_batched?.QueryInBatchAsync(query, consistency, context.CancellationToken)
+                ?? node.QueryAsync(query, consistency, context.CancellationToken));
+            if (result.Error != Refusal.NoMemory.Error)
+            {
+                if (TryCreateAnswer(result, context) is { } answer) return answer;
+                if (memory.GetRefusal(result.Payload.Length) is var refusal && refusal != Refusal.NoMemory) throw refusal.ToException();
+            }
+
+            if (!await memory.WaitForStalledAsync(attempt, context.CancellationToken)) throw Refusal.NoMemory.ToException();
+        }
     }
 
     private async Task<StoreAnswer> ProposeAsync(byte[] request, CommandKind kind, ServerCallContext context)
@@ -83,20 +91,18 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         var batched = context is GatewayCallContext ? null : _batched;
         var result = await (batched?.ProposeInBatchAsync(command, context.CancellationToken)
             ?? node.ProposeAsync(command, context.CancellationToken));
-        return CreateAnswer(result, context, Refusal.AnswerLost);
+        return TryCreateAnswer(result, context) ?? throw Refusal.AnswerLost.ToException();
     }
 
-    private StoreAnswer CreateAnswer(CommandResult result, ServerCallContext context, Refusal refusal)
+    /// <summary>Returns null if there is no memory for the answer.</summary>
+    private StoreAnswer? TryCreateAnswer(CommandResult result, ServerCallContext context)
     {
         var payload = result.OrThrow().Payload;
-        memory.Reserve(payload.Length, context, refusal);
-        var writtenBytes = payload.Length;
-        if (writtenBytes > MemoryBudget.SmallBytes && context is not GatewayCallContext)
-        {
-            writtenBytes = MemoryBudget.SmallBytes;
-            context.GetHttpContext().Features.Set(new LongAnswer(payload[writtenBytes..]));
-        }
+        if (memory.TryReserve(payload, context) is not { } writtenBytes) return null;
 
-        return new StoreAnswer(AnswerHeader.Create(node.Status, result.Revision), payload, writtenBytes);
+        // gRPC announces the length of the whole message. The gateway parses only what is written here.
+        return new(
+            AnswerHeader.Create(node.Status, result.Revision), context is GatewayCallContext ? payload[..writtenBytes] : payload,
+            writtenBytes);
     }
 }

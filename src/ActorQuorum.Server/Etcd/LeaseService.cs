@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
@@ -13,13 +12,9 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Etcd;
 
 /// <summary>etcd's Lease service.</summary>
-internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMemory memory) : Wire.Lease.LeaseBase
+internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMemory memory, KeepAliveStreams keepAlives)
+    : Wire.Lease.LeaseBase
 {
-    /// <summary>The maximum number of unanswered keep-alives per stream. At this limit, no further requests are read.</summary>
-    private const int MaxPending = 1024;
-
-    private static readonly WriteOptions s_bufferHint = new(WriteFlags.BufferHint);
-
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
     {
         var id = request.ID == 0 ? QuorumLeases.NewLeaseId() : request.ID;
@@ -37,33 +32,10 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         return new() { Header = node.HeaderAt(result.OrThrow().Revision) };
     }
 
-    /// <summary>
-    /// Forwards keep-alives to the leader concurrently, because a client renews all its leases on one stream. Responses are sent in
-    /// request order.
-    /// </summary>
-    public override async Task LeaseKeepAlive(
+    public override Task LeaseKeepAlive(
         IAsyncStreamReader<LeaseKeepAliveRequest> requestStream, IServerStreamWriter<LeaseKeepAliveResponse> responseStream,
-        ServerCallContext context)
-    {
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var pending = Channel.CreateBounded<Task<LeaseKeepAliveResponse>>(
-            new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true });
-        var reading = ReadAsync(requestStream, pending.Writer, context, cancellation.Token);
-        try
-        {
-            await foreach (var answer in pending.Reader.ReadAllAsync(cancellation.Token))
-            {
-                var response = await answer;
-                responseStream.WriteOptions = pending.Reader.TryPeek(out var next) && next.IsCompleted ? s_bufferHint : null;
-                await responseStream.WriteAsync(response);
-            }
-        }
-        finally
-        {
-            await cancellation.CancelAsync();
-            await reading;
-        }
-    }
+        ServerCallContext context) =>
+        keepAlives.ServeAsync(requestStream, responseStream, context, (id, token) => KeepAliveAsync(id, access.GetCaller(context), token));
 
     public override async Task<LeaseTimeToLiveResponse> LeaseTimeToLive(LeaseTimeToLiveRequest request, ServerCallContext context)
     {
@@ -76,7 +48,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
         if (time is null || keys is null) return new() { Header = node.Header(), ID = request.ID, TTL = -1 };
-        memory.Reserve(keys.Payload.Length, context, Refusal.NoMemory);
+        memory.Reserve(keys.Payload.Length, context, Refusal.NoMemory, AnswerMemory.ListCopies);
         var answer = LeaseTimeToLiveResponse.Parser.ParseFrom(time.Payload.Span);
         answer.Header = node.HeaderAt(keys.Revision);
         if (request.Keys) answer.MergeFrom(keys.Payload.Span);
@@ -87,29 +59,10 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     {
         var result = await node.QueryAsync(
             LeaseRequests.All(access.GetCaller(context)), Consistency.Linearizable, context.CancellationToken);
-        memory.Reserve(result.OrThrow().Payload.Length, context, Refusal.NoMemory);
+        memory.Reserve(result.OrThrow().Payload.Length, context, Refusal.NoMemory, AnswerMemory.ListCopies);
         var answer = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
         answer.Header = node.HeaderAt(result.Revision);
         return answer;
-    }
-
-    private async Task ReadAsync(
-        IAsyncStreamReader<LeaseKeepAliveRequest> requests, ChannelWriter<Task<LeaseKeepAliveResponse>> pending, ServerCallContext context,
-        CancellationToken cancellationToken)
-    {
-        try
-        {
-            while (await requests.MoveNext(cancellationToken))
-                await pending.WriteAsync(
-                    KeepAliveAsync(requests.Current.ID, access.GetCaller(context), cancellationToken), cancellationToken);
-            pending.Complete();
-        }
-#pragma warning disable CA1031 // The reader of the channel gets the exception.
-        catch (Exception cause)
-#pragma warning restore CA1031
-        {
-            pending.Complete(cause);
-        }
     }
 
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>

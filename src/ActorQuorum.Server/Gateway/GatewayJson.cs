@@ -20,10 +20,14 @@ internal static class GatewayJson
     /// <exception cref="RpcException">The text is not a message of this type.</exception>
     public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
+        var values = json.Length > LargeValues.MinBytes ? new LargeValues() : null;
+        if (values is not null) json = values.Extract(json);
         var text = json.Trim(" \t\r\n"u8).IsEmpty ? "{}" : Encoding.UTF8.GetString(json);
         try
         {
-            return Parse(text, type);
+            var message = Parse(text, type);
+            values?.Restore(message);
+            return message;
         }
         catch (Exception e) when (e is IOException or FormatException or OverflowException)
         {

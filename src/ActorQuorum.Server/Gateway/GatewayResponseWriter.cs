@@ -1,5 +1,8 @@
 using System.Buffers;
 using System.Text.Json;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Google.Protobuf;
@@ -12,9 +15,11 @@ namespace ActorQuorum.Server.Gateway;
 /// <summary>
 /// Writes a response stream as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c> for an error.
 /// </summary>
-internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MethodTally tally)
+internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MemoryBudget budget, MethodTally tally)
     : IServerStreamWriter<IMessage>
 {
+    private const int MaxFreeLineBytes = 4 << 10;
+
     public WriteOptions? WriteOptions { get; set; }
 
     public async Task WriteAsync(IMessage message)
@@ -24,7 +29,12 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         line.Write("{\"result\":"u8);
         GatewayJson.Write(message, line);
         line.Write("}\n"u8);
-        await WriteAsync(line.GetBuffer().AsMemory(0, (int)line.Length));
+
+        // The number of backups is limited, and one must not fail because others have used the memory.
+        var isCharged = line.Capacity > MaxFreeLineBytes && message is not SnapshotResponse;
+        if (isCharged && !budget.TryTakeRequest(line.Capacity)) throw ErrorTable.TooManyRequests.ToException();
+        using var memory = isCharged ? new MemoryReservation(budget, line.Capacity) : null;
+        await WriteAsync(line.GetBuffer().AsMemory(0, (int)line.Length), memory);
     }
 
     /// <summary>Ends the stream with an error line. Also sets the HTTP status if nothing has been sent yet.</summary>
@@ -54,13 +64,13 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         await WriteAsync(line.WrittenMemory);
     }
 
-    private async Task WriteAsync(ReadOnlyMemory<byte> line)
+    private async Task WriteAsync(ReadOnlyMemory<byte> line, MemoryReservation? memory = null)
     {
         if (!response.HasStarted)
         {
             response.ContentType = HttpReply.Json;
         }
 
-        await clients.WriteAsync(response.HttpContext, line);
+        await clients.WriteAsync(response.HttpContext, line, memory);
     }
 }

@@ -24,6 +24,11 @@ internal sealed class JsonGateway(
     // The maximum size of one JSON document in a request stream. ServerServices sets similar limits for gRPC streams.
     private const int StreamDocumentBytes = 128 << 10;
 
+    private const int LargeBodyBytes = 128 << 10;
+
+    // One for each 256 MiB of the heap.
+    private static readonly SemaphoreSlim s_largeParsers = new((int)Math.Clamp(HeapAccount.Process.TotalBytes >> 28, 1, 64));
+
     /// <summary>Whether a path has a gateway prefix, even if no route matches it.</summary>
     public static bool Owns(string path) =>
         path.StartsWith(GatewayRoutes.Prefix, StringComparison.Ordinal)
@@ -74,20 +79,10 @@ internal sealed class JsonGateway(
             return await FailAsync(context, ErrorTable.NoLeader);
         }
 
-        var memory = method.IsStream ? streams.Select(context) : budget;
-        if (!memory.TryTake(MemoryBudget.CallBytes))
-        {
-            return await FailAsync(context, ErrorTable.TooManyRequests);
-        }
-
-        try
-        {
-            return await CallAsync(context, path, method, timeout);
-        }
-        finally
-        {
-            memory.Return(MemoryBudget.CallBytes);
-        }
+        using var memory = method.IsStream ? streams.TryOpen(context)
+            : budget.TryTake(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
+            : null;
+        return await (memory is null ? FailAsync(context, ErrorTable.TooManyRequests) : CallAsync(context, path, method, timeout));
     }
 
     private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method, TimeSpan timeout)
@@ -102,20 +97,37 @@ internal sealed class JsonGateway(
 
     private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method, GatewayCallContext call)
     {
-        var (code, reply) = await AnswerAsync(context, method, call);
+        var exchange = new SingleExchange(context, method.Tally);
+        var (code, reply) = await AnswerAsync(context, method, call, exchange);
         reply.WriteHeaders(context.Response);
-        await clients.WriteAsync(context, reply.Body);
+        if (code != StatusCode.OK || exchange.Rest.IsEmpty) await clients.WriteAsync(context, reply.Body);
+        else await WriteLongAsync(context, exchange.Answer!, exchange.Rest);
         return code;
     }
 
-    private async Task<(StatusCode Code, HttpReply Reply)> AnswerAsync(HttpContext context, GatewayMethod method, GatewayCallContext call)
+    /// <summary>Writes a message, followed by further fields that are still encoded.</summary>
+    private async Task WriteLongAsync(HttpContext context, IMessage head, ReadOnlyMemory<byte> rest)
+    {
+        var (json, body, offset) = (new JsonTranscoder(head.Descriptor), context.Response.BodyWriter, 0);
+        context.Response.ContentLength = null;
+        json.Write(head.ToByteArray(), ref offset, body, SlowClientGuard.PieceBytes);
+        for (offset = 0; offset < rest.Length;)
+        {
+            json.Write(rest.Span, ref offset, body, SlowClientGuard.PieceBytes);
+            if (offset == rest.Length) json.End(body);
+            if (!await clients.WriteAsync(context, rest: default)) return;
+        }
+    }
+
+    private async Task<(StatusCode Code, HttpReply Reply)> AnswerAsync(
+        HttpContext context, GatewayMethod method, GatewayCallContext call, SingleExchange exchange)
     {
         using var body = new HttpBody(messageLimitBytes * JsonBytesPerByte, budget, time);
         try
         {
-            var exchange = new SingleExchange(await ReadAsync(context, body, method, call.CancellationToken), method.Tally);
+            exchange.Current = await ReadAsync(context, body, method, call.CancellationToken);
             await method.CallAsync(exchange, exchange, call);
-            return (StatusCode.OK, exchange.Reply);
+            return (StatusCode.OK, ToReply(exchange.Answer!));
         }
         catch (RpcException error)
         {
@@ -131,6 +143,11 @@ internal sealed class JsonGateway(
         {
             return (StatusCode.DeadlineExceeded, HttpReply.Failure(ErrorTable.DeadlineExceeded));
         }
+        finally
+        {
+            // The request's memory is returned now, although the client may take long to read the answer.
+            exchange.Current = null!;
+        }
     }
 
     private async Task<StatusCode> StreamAsync(HttpContext context, GatewayMethod method, GatewayCallContext call)
@@ -141,7 +158,8 @@ internal sealed class JsonGateway(
             rate.MinDataRate = null;
         }
 
-        var answers = new GatewayResponseWriter(context.Response, clients, method.Tally);
+        var answers = new GatewayResponseWriter(context.Response, clients, budget, method.Tally);
+        call.RecordSent = method.Tally.RecordSent;
         try
         {
             using var requests =
@@ -162,18 +180,36 @@ internal sealed class JsonGateway(
     private async Task<IMessage> ReadAsync(HttpContext context, HttpBody body, GatewayMethod method, CancellationToken cancellationToken)
     {
         var status = await body.ReadAsync(context.Request.BodyReader, context.Request.ContentLength, cancellationToken);
+        if (status.StatusCode == StatusCode.OK) status = body.ReserveObjects();
         if (status.StatusCode != StatusCode.OK)
         {
             throw status.ToException();
         }
 
-        var message = GatewayJson.Read(body.Bytes, method.Descriptor.InputType);
+        var message = await ParseAsync(body, method, cancellationToken);
         var size = message.CalculateSize();
         method.Tally.RecordReceived(size);
         return size <= messageLimitBytes
             ? message
             : throw new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({size} vs. {messageLimitBytes})")
                 .ToException();
+    }
+
+    /// <summary>Parsing can take several times the size of a body, so only a few large ones are parsed at once.</summary>
+    private async ValueTask<IMessage> ParseAsync(HttpBody body, GatewayMethod method, CancellationToken cancellationToken)
+    {
+        var isLarge = body.Bytes.Length > LargeBodyBytes;
+        if (isLarge) await s_largeParsers.WaitAsync(cancellationToken);
+        try
+        {
+            budget.RecordArrays(body.Bytes.Length, count: 2);
+            return GatewayJson.Read(body.Bytes, method.Descriptor.InputType);
+        }
+        finally
+        {
+            body.Clear();
+            if (isLarge) s_largeParsers.Release();
+        }
     }
 
     private static HttpReply ToReply(IMessage answer)
@@ -189,13 +225,17 @@ internal sealed class JsonGateway(
         return status.StatusCode;
     }
 
-    private sealed class SingleExchange(IMessage request, MethodTally tally) : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
+    private sealed class SingleExchange(HttpContext context, MethodTally tally)
+        : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
     {
         private bool _isRead;
 
-        public HttpReply Reply { get; private set; }
+        public IMessage? Answer { get; private set; }
 
-        public IMessage Current => request;
+        /// <summary>The fields of a large answer, which follow those of <see cref="Answer"/>.</summary>
+        public ReadOnlyMemory<byte> Rest { get; private set; }
+
+        public IMessage Current { get; set; } = null!;
 
         public WriteOptions? WriteOptions { get; set; }
 
@@ -208,8 +248,8 @@ internal sealed class JsonGateway(
 
         public Task WriteAsync(IMessage message)
         {
-            tally.RecordSent(message.CalculateSize());
-            Reply = ToReply(message);
+            (Answer, Rest) = (message, context.Features.Get<LongAnswer>()?.Rest ?? default);
+            tally.RecordSent(message.CalculateSize() + Rest.Length);
             return Task.CompletedTask;
         }
     }

@@ -38,7 +38,7 @@ internal sealed class GrpcMiddleware(
     {
         var startedAt = Stopwatch.GetTimestamp();
         var isUnary = route.Method.Type == MethodType.Unary;
-        var memory = isUnary ? budget : streams.Select(context);
+        MemoryReservation? stream = null;
         var takenBytes = 0;
         var code = StatusCode.Internal;
         instruments.RecordStart(route.Tally);
@@ -52,12 +52,12 @@ internal sealed class GrpcMiddleware(
             }
             else if (isUnary)
             {
-                (takenBytes, refusal) = await limits.AdmitAsync(context.Request.BodyReader, context.RequestAborted);
+                (takenBytes, refusal) = await limits.AdmitAsync(context.Request.BodyReader, context, context.RequestAborted);
             }
             else
             {
-                takenBytes = memory.TryTake(MemoryBudget.CallBytes) ? MemoryBudget.CallBytes : 0;
-                refusal = takenBytes > 0 ? Status.DefaultSuccess : ErrorTable.TooManyRequests;
+                stream = streams.TryOpen(context);
+                refusal = stream is null ? ErrorTable.TooManyRequests : Status.DefaultSuccess;
             }
 
             if ((!isUnary || route.IsLogin) && refusal.Equals(ErrorTable.TooManyRequests)) refusal = ErrorTable.TryAgain(refusal);
@@ -93,7 +93,8 @@ internal sealed class GrpcMiddleware(
         }
         finally
         {
-            memory.Return(takenBytes);
+            budget.Return(takenBytes);
+            stream?.Dispose();
             instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, !isUnary);
         }
     }

@@ -2,9 +2,10 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Buffers;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Grpc;
 
@@ -25,7 +26,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
     /// memory to the budget.
     /// </summary>
     /// <returns>The number of bytes reserved, and an error status if the call is rejected.</returns>
-    public async ValueTask<(int TakenBytes, Status Refusal)> AdmitAsync(PipeReader body, CancellationToken cancellationToken)
+    public async ValueTask<(int TakenBytes, Status Refusal)> AdmitAsync(
+        PipeReader body, HttpContext? call, CancellationToken cancellationToken)
     {
         var isExamined = false;
         while (true)
@@ -41,6 +43,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
                 // Once bytes are marked as examined, the next reader may not see them until the body ends. This is harmless, because
                 // gRPC waits for the end anyway.
                 body.AdvanceTo(bytes.Start, isExamined ? bytes.End : bytes.Start);
+                if (!isSmall && call is not null && ConnectionMemory.Exempt(call, result.TakenBytes) is { } exemption)
+                    call.Response.RegisterForDispose(exemption);
                 return read.IsCompleted || result.Refusal.StatusCode != StatusCode.OK || (isSmall && isComplete)
                     ? result
                     : await ReceiveAsync(body, result.TakenBytes, cancellationToken);
@@ -61,29 +65,40 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
     private async ValueTask<(int TakenBytes, Status Refusal)> ReceiveAsync(
         PipeReader body, int takenBytes, CancellationToken cancellationToken)
     {
-        var isReceived = false;
-        using var timeout = new RequestBodyTimeout(time, cancellationToken);
+        var (memory, isAdmitted) = (new MemoryReservation(budget, takenBytes), false);
         try
         {
-            while (!isReceived)
+            var status = await ReadToEndAsync(body, memory, FrameBytes(takenBytes), cancellationToken);
+            if (memory.SizeBytes == 0) status = RequestBodyTimeout.Reclaimed;
+            isAdmitted = status.StatusCode == StatusCode.OK;
+            return (isAdmitted ? takenBytes : 0, status);
+        }
+        finally
+        {
+            if (!isAdmitted) memory.Dispose();
+        }
+    }
+
+    private async ValueTask<Status> ReadToEndAsync(
+        PipeReader body, MemoryReservation memory, int frameBytes, CancellationToken cancellationToken)
+    {
+        using var timeout = new RequestBodyTimeout(time, cancellationToken);
+        if (frameBytes > MemoryBudget.SmallBytes) timeout.Offer(memory);
+        try
+        {
+            while (true)
             {
                 var read = await body.ReadAsync(timeout.Token);
                 var sizeBytes = read.Buffer.Length;
                 body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-                if (sizeBytes > FrameBytes(takenBytes)) return (0, s_trailingData);
+                if (sizeBytes > frameBytes) return s_trailingData;
+                if (read.IsCompleted) return Status.DefaultSuccess;
                 timeout.ReportProgress(sizeBytes);
-                isReceived = read.IsCompleted;
             }
-
-            return (takenBytes, Status.DefaultSuccess);
         }
         catch (OperationCanceledException) when (timeout.HasExpired)
         {
-            return (0, RequestBodyTimeout.Refusal);
-        }
-        finally
-        {
-            if (!isReceived) budget.Return(takenBytes);
+            return RequestBodyTimeout.Refusal;
         }
     }
 
@@ -102,8 +117,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         if (length > messageLimitBytes)
             return (0, new Status(
                 StatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {messageLimitBytes})"));
-        return budget.TryTake(length + MemoryBudget.CallBytes)
-            ? ((int)length + MemoryBudget.CallBytes, Status.DefaultSuccess)
-            : (0, ErrorTable.TooManyRequests);
+        var sizeBytes = (int)length + MemoryBudget.CallBytes;
+        return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, HttpBody.GetRefusal(sizeBytes, budget));
     }
 }

@@ -13,12 +13,21 @@ namespace ActorQuorum.Server.Http;
 internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider time) : IDisposable
 {
     private const int SmallBytes = 4 << 10;
+    private const long ObjectBytes = 96;
 
     private byte[] _bytes = [];
-    private int _takenBytes;
+    private MemoryReservation? _text;
+    private MemoryReservation? _objects;
     private int _filledBytes;
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, _filledBytes);
+
+    /// <summary>Returns why there was no memory for a request. The error is final if the request can never fit.</summary>
+    public static Status GetRefusal(long sizeBytes, MemoryBudget budget) =>
+        sizeBytes <= Math.Max(budget.MaxRequestBytes, MemoryBudget.SmallBytes) ? ErrorTable.TooManyRequests : new(
+            StatusCode.InvalidArgument,
+            $"actorquorum: the request needs {sizeBytes} bytes, but this member has memory for {budget.MaxRequestBytes}; "
+            + "send less at a time, or raise limits.client-memory and the memory of the process");
 
     public async ValueTask<Status> ReadAsync(PipeReader reader, long? declaredBytes, CancellationToken cancellationToken)
     {
@@ -27,28 +36,48 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
             return error;
         }
 
+        Status status;
+
         // A small body needs no timeout, because it holds too little memory to starve other requests.
-        using var timeout = declaredBytes <= SmallBytes ? null : new RequestBodyTimeout(time, cancellationToken);
-        try
+        using (var timeout = declaredBytes <= SmallBytes ? null : new RequestBodyTimeout(time, cancellationToken))
         {
-            return await ReadAsync(reader, timeout, cancellationToken);
+            try
+            {
+                status = await ReadAsync(reader, timeout, cancellationToken);
+            }
+            catch (OperationCanceledException) when (timeout is { HasExpired: true })
+            {
+                status = RequestBodyTimeout.Refusal;
+            }
         }
-        catch (OperationCanceledException) when (timeout is { HasExpired: true })
-        {
-            return RequestBodyTimeout.Refusal;
-        }
+
+        return _text is { SizeBytes: 0 } ? RequestBodyTimeout.Reclaimed : status;
     }
+
+    /// <summary>Reserves memory for the objects of the parsed body. The text of an empty object is far smaller than the object.</summary>
+    public Status ReserveObjects()
+    {
+        var sizeBytes = Bytes.Count((byte)'{') * ObjectBytes;
+        if (sizeBytes <= SmallBytes) return Status.DefaultSuccess;
+        if (!budget.TryTakeRequest(sizeBytes)) return GetRefusal(_bytes.Length + sizeBytes + MemoryBudget.CallBytes, budget);
+        _objects = new(budget, sizeBytes);
+        return Status.DefaultSuccess;
+    }
+
+    /// <summary>Lets go of the text. The reservation remains, for the parsed message.</summary>
+    public void Clear() => (_bytes, _filledBytes) = ([], 0);
 
     public void Dispose()
     {
-        budget.Return(_takenBytes);
-        _takenBytes = 0;
+        _text?.Dispose();
+        _objects?.Dispose();
     }
 
     private async ValueTask<Status> ReadAsync(PipeReader reader, RequestBodyTimeout? timeout, CancellationToken cancellationToken)
     {
         while (true)
         {
+            timeout?.Offer(_text);
             var result = await reader.ReadAsync(timeout?.Token ?? cancellationToken);
             var chunk = result.Buffer;
             var status = EnsureCapacity(_filledBytes + chunk.Length);
@@ -82,13 +111,14 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         }
 
         var size = (int)Math.Min(limitBytes, Math.Max(requiredBytes, Math.Max(SmallBytes, 2L * _filledBytes)));
-        if (!budget.TryTake(size - _takenBytes))
+        if (!budget.TryTakeRequest(size))
         {
-            return ErrorTable.TooManyRequests;
+            return GetRefusal(requiredBytes + MemoryBudget.CallBytes, budget);
         }
 
-        _takenBytes = size;
         Array.Resize(ref _bytes, size);
+        _text?.Dispose();
+        _text = new(budget, size);
         return Status.DefaultSuccess;
     }
 }

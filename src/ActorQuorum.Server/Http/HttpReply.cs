@@ -53,7 +53,19 @@ internal readonly record struct HttpReply(int HttpStatus, string ContentType, Re
     public async Task SendAsync(HttpContext context)
     {
         WriteHeaders(context.Response);
-        await context.Response.BodyWriter.WriteAsync(Body, context.RequestAborted);
+        await WriteInPiecesAsync(context, Body);
+    }
+
+    /// <summary>Keeps a body out of the connection's buffer until the client reads it.</summary>
+    public static async Task WriteInPiecesAsync(HttpContext context, ReadOnlyMemory<byte> body)
+    {
+        do
+        {
+            var piece = body[..Math.Min(SlowClientGuard.PieceBytes, body.Length)];
+            await context.Response.BodyWriter.WriteAsync(piece, context.RequestAborted);
+            body = body[piece.Length..];
+        }
+        while (!body.IsEmpty);
     }
 
     public void WriteHeaders(HttpResponse response)

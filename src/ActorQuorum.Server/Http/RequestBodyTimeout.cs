@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Http;
@@ -7,10 +8,13 @@ internal sealed class RequestBodyTimeout : IDisposable
 {
     private readonly CancellationTokenSource _timeout;
     private readonly CancellationTokenSource _cancellation;
+    private readonly TimeProvider _time;
+    private ClientWaits.Wait? _wait;
     private long _nextBytes = SlowClientGuard.ChunkBytes;
 
     public RequestBodyTimeout(TimeProvider time, CancellationToken cancellationToken)
     {
+        _time = time;
         _timeout = new(SlowClientGuard.Timeout, time);
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _timeout.Token);
     }
@@ -20,9 +24,22 @@ internal sealed class RequestBodyTimeout : IDisposable
         $"actorquorum: the request arrived too slowly: "
         + $"less than {SlowClientGuard.ChunkBytes >> 10} KiB in {SlowClientGuard.Timeout.TotalSeconds} s");
 
+    /// <summary>The error if the sender had stalled, and its memory was given to others.</summary>
+    public static Status Reclaimed { get; } =
+        new(StatusCode.Cancelled, "actorquorum: the request arrived too slowly, and other clients needed its memory");
+
     public CancellationToken Token => _cancellation.Token;
 
     public bool HasExpired => _timeout.IsCancellationRequested;
+
+    /// <summary>Lets others reclaim the memory of the body if its sender stalls. The timeout then expires at once.</summary>
+    public void Offer(MemoryReservation? memory)
+    {
+        if (memory is null || memory == _wait?.Memory) return;
+        _wait?.Dispose();
+        _wait = memory.Budget.Waits.Begin(memory, _time);
+        _wait.Reclaimed.ContinueWith(_ => Expire(), TaskScheduler.Default);
+    }
 
     /// <summary>Restarts the timeout each time another full chunk has arrived.</summary>
     public void ReportProgress(long totalBytes)
@@ -30,11 +47,25 @@ internal sealed class RequestBodyTimeout : IDisposable
         if (totalBytes < _nextBytes) return;
         _nextBytes = totalBytes + SlowClientGuard.ChunkBytes;
         _timeout.CancelAfter(SlowClientGuard.Timeout);
+        _wait?.ReportProgress();
     }
 
     public void Dispose()
     {
+        _wait?.Dispose();
         _cancellation.Dispose();
         _timeout.Dispose();
+    }
+
+    private void Expire()
+    {
+        try
+        {
+            _timeout.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The body has just ended. Its reader finds the reservation empty.
+        }
     }
 }

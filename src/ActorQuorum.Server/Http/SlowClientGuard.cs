@@ -6,7 +6,10 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Http;
 
-/// <summary>Writes large responses at the client's pace. A client that stops reading is disconnected to free its memory.</summary>
+/// <summary>
+/// Writes responses at the client's pace. A client that stops reading loses its call: after <see cref="Timeout"/>, or as soon as others
+/// need its memory. The memory of a call is the <see cref="MemoryReservation"/> among its features.
+/// </summary>
 internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 {
     /// <summary>How long a client may take to send or read one chunk.</summary>
@@ -17,35 +20,59 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
     private static readonly TimeSpan s_warningPeriod = TimeSpan.FromMinutes(1);
     private readonly LogThrottle _warnings = new(time, s_warningPeriod);
 
-    /// <summary>Writes the rest of an answer, and waits until the client has read nearly all of it, or is disconnected.</summary>
-    public async Task WriteAsync(HttpContext context, ReadOnlyMemory<byte> rest)
-    {
-        var writer = context.Response.BodyWriter;
-        var sizeBytes = writer.UnflushedBytes + rest.Length;
-        if (sizeBytes <= MemoryBudget.SmallBytes)
-        {
-            await FlushAsync(writer, rest, context.RequestAborted);
-            return;
-        }
+    /// <summary>How much is written before the server waits for the client. It is less than a chunk if the heap is small.</summary>
+    public static int PieceBytes { get; } = HeapAccount.Process.SocketBufferBytes / 2;
 
-        using var timeout = new CancellationTokenSource(Timeout, time);
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, timeout.Token);
+    /// <summary>Waits for a flush. Meanwhile, others can reclaim <paramref name="memory"/>.</summary>
+    /// <exception cref="StalledClientException">The client has stopped reading.</exception>
+    public static async ValueTask<FlushResult> WaitAsync(ValueTask<FlushResult> flush, MemoryReservation? memory, TimeProvider time)
+    {
+        if (flush.IsCompleted) return await flush;
+        var flushing = flush.AsTask();
         try
         {
-            FlushResult written;
+            if (memory is null) return await flushing.WaitAsync(Timeout, time);
+            using (var wait = memory.Budget.Waits.Begin(memory, time))
+                await Task.WhenAny(flushing, wait.Reclaimed).WaitAsync(Timeout, time);
+        }
+        catch (TimeoutException)
+        {
+            throw new StalledClientException($"it read less than {ChunkBytes >> 10} KiB in {Timeout.TotalSeconds} s");
+        }
+
+        return memory.SizeBytes > 0
+            ? await flushing
+            : throw new StalledClientException("it had stopped reading, and other clients needed its memory (limits.client-memory)");
+    }
+
+    /// <summary>Writes the rest of an answer, and waits until the client has read nearly all of it, or is disconnected.</summary>
+    /// <param name="context">The call.</param>
+    /// <param name="rest">The bytes to write. If there are none, only what was written before is flushed.</param>
+    /// <param name="memory">The reservation for these bytes, if it is not that of the call.</param>
+    /// <returns>False if the client is gone.</returns>
+    public async ValueTask<bool> WriteAsync(HttpContext context, ReadOnlyMemory<byte> rest, MemoryReservation? memory = null)
+    {
+        var (writer, aborted) = (context.Response.BodyWriter, context.RequestAborted);
+        try
+        {
             do
             {
-                var chunk = rest[..Math.Min(ChunkBytes, rest.Length)];
-                rest = rest[chunk.Length..];
-                written = await FlushAsync(writer, chunk, cancellation.Token);
-                timeout.CancelAfter(Timeout);
+                var piece = rest[..Math.Min(PieceBytes, rest.Length)];
+                rest = rest[piece.Length..];
+
+                // Kestrel flushes after a write, unless the write is empty.
+                var flush = piece.IsEmpty ? writer.FlushAsync(aborted) : writer.WriteAsync(piece, aborted);
+                if (!flush.IsCompleted) flush = WaitAsync(flush, memory ?? context.Features.Get<MemoryReservation>(), time);
+                var written = await flush;
+                if (written.IsCompleted || written.IsCanceled) return false;
             }
-            while (!rest.IsEmpty && !written.IsCompleted && !written.IsCanceled);
+            while (!rest.IsEmpty);
+            return true;
         }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        catch (StalledClientException stalled)
         {
-            Disconnect(
-                context, new($"it read less than {ChunkBytes >> 10} KiB of an answer of {sizeBytes} bytes in {Timeout.TotalSeconds} s"));
+            Disconnect(context, stalled);
+            return false;
         }
     }
 
@@ -57,8 +84,4 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
             log.LogWarning("disconnected {Client}:{Port}: {Reason}", connection.RemoteIpAddress, connection.RemotePort, stalled.Message);
         context.Abort();
     }
-
-    // Kestrel flushes after a write, unless the write is empty.
-    private static ValueTask<FlushResult> FlushAsync(PipeWriter writer, ReadOnlyMemory<byte> bytes, CancellationToken cancellationToken) =>
-        bytes.IsEmpty ? writer.FlushAsync(cancellationToken) : writer.WriteAsync(bytes, cancellationToken);
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using ActorQuorum.Platform;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace ActorQuorum.Server.Listening;
@@ -8,12 +9,14 @@ namespace ActorQuorum.Server.Listening;
 /// <summary>Creates the listening sockets, and helps to close them without resetting a connection.</summary>
 internal sealed class ListenSockets
 {
-    // How much unread data is buffered per socket. Kestrel's default is too much for thousands of connections.
-    private const int ReadBufferBytes = 64 << 10;
-
     // Linux's SOL_SOCKET and SO_ATTACH_FILTER.
     private const int SocketLevel = 1;
     private const int AttachFilter = 26;
+
+    // Linux's IPPROTO_TCP and TCP_NOTSENT_LOWAT.
+    private const int TcpLevel = 6;
+    private const int UnsentLimit = 25;
+    private const int MaxUnsentBytes = 128 << 10;
 
     private readonly List<Socket> _sockets = [];
 
@@ -63,7 +66,10 @@ internal sealed class ListenSockets
     public SocketTransportOptions CreateOptions() => new()
     {
         CreateBoundListenSocket = Create,
-        MaxReadBufferSize = ReadBufferBytes,
+
+        // Kestrel's defaults are too much for thousands of connections.
+        MaxReadBufferSize = HeapAccount.Process.SocketBufferBytes,
+        MaxWriteBufferSize = HeapAccount.Process.SocketBufferBytes,
 
         // Saves one system call per read, at the cost of a 4 KiB buffer for each idle connection.
         WaitForDataBeforeAllocatingBuffer = false,
@@ -76,7 +82,21 @@ internal sealed class ListenSockets
     {
         var socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
         _sockets.Add(socket);
+        if (OperatingSystem.IsLinux()) LimitUnsentBytes(socket);
         return socket;
+    }
+
+    /// <summary>The kernel would otherwise take megabytes for each client that does not read. Connections inherit the limit.</summary>
+    private static void LimitUnsentBytes(Socket socket)
+    {
+        try
+        {
+            socket.SetRawSocketOption(TcpLevel, UnsentLimit, BitConverter.GetBytes(MaxUnsentBytes));
+        }
+        catch (SocketException)
+        {
+            // A sandbox may lack the option. Stalled clients are then noticed later.
+        }
     }
 
     [StructLayout(LayoutKind.Sequential)]

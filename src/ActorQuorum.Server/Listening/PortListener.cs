@@ -1,7 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Buffers;
 using ActorQuorum.Server.Http;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
@@ -30,6 +34,7 @@ internal sealed class PortListener : IDisposable
 
     private readonly KestrelServerOptions _options;
     private readonly KestrelServer _kestrel;
+    private readonly RefusedConnectionLog _refusalLog;
     private readonly List<(ListenAddress Address, IPEndPoint EndPoint)> _addresses = [];
 
     public PortListener(LimitOptions limits, int maxConnections, ClientTls? tls, RefusedConnectionLog refusalLog, ILoggerFactory loggers)
@@ -43,6 +48,10 @@ internal sealed class PortListener : IDisposable
         _options.Limits.Http2.InitialStreamWindowSize = StreamWindowBytes;
         _options.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
         var transport = new SocketTransportFactory(Options.Create(Sockets.CreateOptions()), loggers);
+
+        // Connections are charged once their protocol is known. This also limits the others, which need less.
+        maxConnections = (int)Math.Min(maxConnections, HeapAccount.Process.TotalBytes / 4 / ConnectionAccount.Process.ConnectionBytes);
+        _refusalLog = refusalLog;
         Port = new(transport, tls, refusalLog, maxConnections, s_firstLineTimeout, TimeProvider.System);
         _kestrel = new(Options.Create(_options), Port, loggers);
     }
@@ -51,20 +60,28 @@ internal sealed class PortListener : IDisposable
 
     public SharedPort Port { get; }
 
+    /// <summary>Null if the connections are so few that they need no account, and must work when it is exhausted.</summary>
+    public ConnectionAccount? Memory { get; init; } = ConnectionAccount.Process;
+
     /// <summary>Adds an address. The result has the assigned port after the start.</summary>
     public ListenOptions Add((ListenAddress Address, IPEndPoint EndPoint) resolved)
     {
         _addresses.Add(resolved);
         ListenOptions? listener = null;
         _options.Listen(resolved.EndPoint, listen => (listen.Protocols, listener) = (HttpProtocols.Http2, listen));
-        return listener!;
+        listener!.Use(next => connection => ServeAsync(connection, next));
+        return listener;
     }
 
     /// <exception cref="IOException">An address is in use or not on this machine.</exception>
     public async Task StartAsync(IHttpApplication<HttpContext> application, CancellationToken cancellationToken)
     {
         if (_addresses.Count == 0) return;
-        _options.Listen(new Http1EndPoint(), listen => listen.Protocols = HttpProtocols.Http1);
+        _options.Listen(new Http1EndPoint(), listen =>
+        {
+            listen.Protocols = HttpProtocols.Http1;
+            listen.Use(next => connection => ServeAsync(connection, next));
+        });
         try
         {
             await _kestrel.StartAsync(application, cancellationToken);
@@ -94,5 +111,23 @@ internal sealed class PortListener : IDisposable
     {
         _kestrel.Dispose();
         Port.Dispose();
+    }
+
+    private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
+    {
+        using var memory = Memory?.TryOpen(bufferBytes =>
+        {
+            _refusalLog.Add(connection, "buffers", $"it had {bufferBytes >> 10} KiB of unread data, and others needed the memory");
+            connection.Abort(new("The connection holds memory that others need."));
+        });
+        if (Memory is not null && memory is null)
+        {
+            _refusalLog.Add(
+                connection, "memory", "the memory for connections is used up: let clients share connections, or give the process more");
+            return;
+        }
+
+        if (memory is not null) connection.Features.Set<IMemoryPoolFeature>(memory);
+        await next(connection);
     }
 }

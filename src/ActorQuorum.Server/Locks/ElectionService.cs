@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Locks;
+using ActorQuorum.Server.Buffers;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
@@ -113,8 +114,10 @@ internal sealed class ElectionService(
     private async Task SendAsync(LeaderResponse response, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
         using var reservation = memory.Take(response.CalculateSize(), context, Refusal.NoMemory);
+        var http = context.GetHttpContext();
+        using var exemption = ConnectionMemory.Exempt(http, reservation?.SizeBytes ?? 0);
         await responseStream.WriteAsync(response);
-        await clients.WriteAsync(context.GetHttpContext(), rest: default);
+        await clients.WriteAsync(http, rest: default, reservation);
     }
 
     private static async Task<long> ChangeAsync(

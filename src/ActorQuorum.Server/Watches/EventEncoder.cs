@@ -1,59 +1,52 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Requests;
-using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Encodes events and caches the recent ones, so that watches on the same key share the encoded bytes.</summary>
+/// <summary>A change, with the previous version if the watch has asked for it.</summary>
+internal readonly record struct WatchEvent(KeyVersion Change, KeyVersion? Previous)
+{
+    public int SizeBytes { get; } = (int)EventAnswer.GetSize(Change, Previous);
+}
+
+/// <summary>
+/// Encodes events, so that watches on the same key share the bytes. Recent small events are cached. Large ones are shared only until they
+/// are garbage collected, so they cost no memory while all their watches wait for clients.
+/// </summary>
 internal sealed class EventEncoder
 {
     private const int CacheSlots = 256;
-    private const int MaxBytes = 16 << 10;
+    private const int MaxCachedBytes = 8 << 10;
     private readonly CacheEntry?[] _cache = new CacheEntry?[CacheSlots];
+    private readonly ConditionalWeakTable<KeyVersion, WeakReference<byte[]>> _large = [];
+    private readonly ConditionalWeakTable<KeyVersion, WeakReference<byte[]>> _largeWithPrevious = [];
 
-    /// <summary>The size of a response must fit into an <see cref="int"/>. Only tests change this limit.</summary>
-    public int MaxResponseBytes { get; set; } = 2000 << 20;
+    /// <summary>
+    /// The changes whose values were last found lost in the middle of a response, where no error can be sent. The next attempt reads
+    /// them first.
+    /// </summary>
+    public IReadOnlySet<KeyVersion>? Suspects { get; set; }
 
-    /// <summary>Reads the values of some changes, and encodes them. Returns null if they have been compacted in the meantime.</summary>
-    public async ValueTask<List<byte[]>?> TryEncodeAsync(
-        ValueReader reader, StreamWatch watch, List<KeyVersion> changes, long sizeBytes, CancellationToken cancellationToken)
+    /// <summary>Returns the bytes of an event if they are still in memory.</summary>
+    public byte[]? Find(in WatchEvent item) => item.SizeBytes > MaxCachedBytes
+        ? GetTable(item).TryGetValue(item.Change, out var shared) && shared.TryGetTarget(out var field) ? field : null
+        : Volatile.Read(ref GetSlot(item)) is { } cached && cached.Event == item ? cached.Field : null;
+
+    /// <summary>Can read the disk.</summary>
+    public byte[] Encode(in WatchEvent item)
     {
-        if (sizeBytes > MaxResponseBytes)
-        {
-            throw new QuorumException(
-                QuorumError.TooLarge,
-                $"the events of one revision have {sizeBytes} bytes, but a response can have only {MaxResponseBytes}; "
-                + "read the keys again and watch from there, or watch with fragments");
-        }
-
-        try
-        {
-            watch.Changes.ThrowIfTooLarge(changes, watch.WantsPrevious);
-            return await reader.RunAsync((this, watch, changes), static batch => Encode(batch), cancellationToken);
-        }
-        catch (ValueUnavailableException failure)
-        {
-            return failure.Problem == ValueProblem.Gone ? null : throw new RpcException(new(StatusCode.DataLoss, Refusal.ValueLost.Error));
-        }
-    }
-
-    public byte[] Encode(KeyVersion change, KeyVersion? previous)
-    {
-        ref var slot = ref _cache[(uint)RuntimeHelpers.GetHashCode(change) % CacheSlots];
-        if (Volatile.Read(ref slot) is { } cached && cached.Change == change && cached.Previous == previous) return cached.Field;
-        var field = EventAnswer.Encode(change, previous);
-        if (field.Length <= MaxBytes) Volatile.Write(ref slot, new(change, previous, field));
+        if (Find(item) is { } found) return found;
+        var field = EventAnswer.Encode(item.Change, item.Previous);
+        if (item.SizeBytes > MaxCachedBytes) GetTable(item).AddOrUpdate(item.Change, new(field));
+        else Volatile.Write(ref GetSlot(item), new(item, field));
         return field;
     }
 
-    private static List<byte[]> Encode((EventEncoder Encoder, StreamWatch Watch, List<KeyVersion> Changes) batch)
-    {
-        var events = new List<byte[]>(batch.Changes.Count);
-        foreach (var change in batch.Changes) events.Add(batch.Encoder.Encode(change, batch.Watch.GetPrevious(change)));
-        return events;
-    }
+    private ref CacheEntry? GetSlot(in WatchEvent item) => ref _cache[(uint)RuntimeHelpers.GetHashCode(item.Change) % CacheSlots];
 
-    private sealed record CacheEntry(KeyVersion Change, KeyVersion? Previous, byte[] Field);
+    private ConditionalWeakTable<KeyVersion, WeakReference<byte[]>> GetTable(in WatchEvent item) =>
+        item.Previous is null ? _large : _largeWithPrevious;
+
+    private sealed record CacheEntry(WatchEvent Event, byte[] Field);
 }

@@ -6,6 +6,9 @@ namespace ActorQuorum.Server.Watches;
 /// <summary>One watch within a stream. Only the stream's sender task accesses it.</summary>
 internal sealed class StreamWatch(long id)
 {
+    public const int MaxChanges = 1000;
+
+    private const int MaxListed = 1024;
     private const int MaxBatchValueBytes = 1 << 20;
 
     public long Id { get; } = id;
@@ -30,21 +33,19 @@ internal sealed class StreamWatch(long id)
 
     public bool IsClosed { get; set; }
 
-    public KeyVersion? GetPrevious(KeyVersion change) => WantsPrevious ? Changes.GetPrevious(change) : null;
-
     /// <summary>
     /// Like <see cref="Watch.Read"/>, but previous values count too, because they may have to be loaded from the disk. A batch exceeds
-    /// <see cref="MaxBatchValueBytes"/> only if it is a single revision.
+    /// <see cref="MaxBatchValueBytes"/> only if it is a single revision. Of a very large one, the list gets only the first changes.
     /// </summary>
-    public WatchState ReadBatch(List<KeyVersion> changes, int maxChanges, long maxBytes)
+    public WatchState ReadBatch(List<KeyVersion> changes, long maxBytes)
     {
-        var state = Changes.Read(changes, maxChanges, maxBytes);
+        var state = Changes.Read(changes, MaxChanges, maxBytes, MaxListed);
         var (sizeBytes, revisionStart) = (0L, 0);
         for (var i = 0; i < changes.Count; i++)
         {
             if (changes[i].ModRevision != changes[revisionStart].ModRevision) revisionStart = i;
             sizeBytes += changes[i].ValueLength + (GetPrevious(changes[i])?.ValueLength ?? 0);
-            if (sizeBytes <= MaxBatchValueBytes || revisionStart == 0) continue;
+            if ((sizeBytes <= MaxBatchValueBytes && i + 1 < MaxListed) || revisionStart == 0) continue;
             Changes.Next = changes[revisionStart].ModRevision;
             changes.RemoveRange(revisionStart, changes.Count - revisionStart);
             return WatchState.Behind;
@@ -52,4 +53,13 @@ internal sealed class StreamWatch(long id)
 
         return state;
     }
+
+    /// <summary>Returns all events of a batch from <see cref="ReadBatch"/>.</summary>
+    public IEnumerable<WatchEvent> GetEvents(List<KeyVersion> changes)
+    {
+        foreach (var change in changes.Count < MaxListed ? changes : Changes.ReadRevision(changes[0].ModRevision))
+            yield return new(change, GetPrevious(change));
+    }
+
+    private KeyVersion? GetPrevious(KeyVersion change) => WantsPrevious ? Changes.GetPrevious(change) : null;
 }

@@ -20,7 +20,7 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
     /// <summary>The store's compacted revision, if the watch was cancelled because its events were compacted.</summary>
     public long CompactRevision { get; init; }
 
-    /// <summary>Why the watch could not start.</summary>
+    /// <summary>Why the watch could not start or continue.</summary>
     public string CancelReason { get; init; } = "";
 
     /// <summary>Whether the next response continues this one.</summary>
@@ -28,14 +28,14 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
 
     public IReadOnlyList<byte[]> Events { get; init; } = [];
 
-    /// <summary>Whether <see cref="Write"/> omits the events, because the caller writes them afterwards.</summary>
-    public bool IsHeadOnly { get; init; }
+    /// <summary>The size of further events, which the caller writes after <see cref="Write"/>.</summary>
+    public int LaterBytes { get; init; }
 
     public int SizeBytes
     {
         get
         {
-            var size = HeadBytes;
+            var size = HeadBytes + LaterBytes;
             foreach (var encoded in Events) size = checked(size + encoded.Length);
             return size;
         }
@@ -51,10 +51,16 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
         context.SetPayloadLength(answer.SizeBytes);
         var buffer = context.GetBufferWriter();
         buffer.Advance(answer.WriteHead(buffer.GetSpan(answer.HeadBytes)));
-        if (!answer.IsHeadOnly)
-            foreach (var field in answer.Events)
-                buffer.Write(field);
+        foreach (var field in answer.Events) buffer.Write(field);
         context.Complete();
+    }
+
+    /// <summary>Encodes all fields but the events.</summary>
+    public byte[] EncodeHead()
+    {
+        var head = new byte[HeadBytes];
+        WriteHead(head);
+        return head;
     }
 
     private int WriteHead(Span<byte> destination)

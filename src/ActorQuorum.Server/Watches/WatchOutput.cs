@@ -1,137 +1,99 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
-/// <summary>Sends the responses of a watch stream. Large ones are charged to the memory budget until the client has read them.</summary>
-internal sealed class WatchOutput : IDisposable
+/// <summary>Writes the responses of a watch stream, as gRPC or JSON. At most about two pieces wait for the client.</summary>
+internal sealed class WatchOutput
 {
-    private const int MaxUnflushedBytes = 32 << 10;
-    private const int ChunkBytes = 16 << 10;
-    private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
-
     private readonly IServerStreamWriter<WatchAnswer> _answers;
     private readonly PipeWriter _body;
-    private readonly MemoryBudget _memory;
     private readonly TimeProvider _time;
     private readonly CancellationToken _cancellationToken;
+    private JsonTranscoder? _json;
     private int _unflushedBytes;
-    private long _takenBytes;
 
     /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
-    public WatchOutput(
-        IServerStreamWriter<WatchAnswer> answers, PipeWriter body, MemoryBudget memory, TimeProvider time,
-        CancellationToken cancellationToken)
+    public WatchOutput(IServerStreamWriter<WatchAnswer> answers, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
     {
         answers.WriteOptions = new(WriteFlags.BufferHint);
-        (_answers, _body, _memory, _time, _cancellationToken) = (answers, body, memory, time, cancellationToken);
+        (_answers, _body, _time, _cancellationToken) = (answers, body, time, cancellationToken);
     }
 
-    /// <summary>
-    /// Whether the stream uses the JSON gateway. If so, responses are not written in chunks, because each must be converted as a
-    /// whole. The gateway's writer handles slow clients itself.
-    /// </summary>
-    public bool IsJson { get; init; }
+    /// <summary>The call, if the stream uses the JSON gateway.</summary>
+    public GatewayCallContext? Gateway { get; init; }
 
-    /// <summary>Reserves memory for a response, and writes it.</summary>
+    /// <summary>The memory of the stream, which a client loses if it stalls.</summary>
+    public MemoryReservation? Memory { get; init; }
+
+    public int PieceBytes { get; init; } = SlowClientGuard.PieceBytes;
+
+    public bool IsFull => _unflushedBytes >= PieceBytes;
+
+    /// <summary>Writes a small response. Several are flushed together.</summary>
     public async ValueTask SendAsync(WatchAnswer answer)
     {
-        await TakeMemoryAsync(answer.SizeBytes);
         await WriteAsync(answer);
+        if (IsFull) await FlushAsync();
     }
 
-    /// <summary>Writes a response whose memory is already reserved. Small responses are flushed together.</summary>
-    public async ValueTask WriteAsync(WatchAnswer answer)
+    /// <summary>Begins a response. Write its <see cref="WatchAnswer.LaterBytes"/> next, and then call <see cref="End"/>.</summary>
+    public Task WriteAsync(WatchAnswer answer)
     {
-        var sizeBytes = answer.SizeBytes;
-        if (sizeBytes > MaxUnflushedBytes && !IsJson)
+        if (Gateway is null || answer.LaterBytes == 0)
         {
-            await WriteInChunksAsync(answer);
-            return;
+            _unflushedBytes += answer.SizeBytes - answer.LaterBytes;
+            return _answers.WriteAsync(answer);
         }
 
-        await _answers.WriteAsync(answer);
-        _unflushedBytes += sizeBytes;
-        if (_unflushedBytes > MaxUnflushedBytes) await FlushAsync();
+        Gateway.RecordSent?.Invoke(answer.SizeBytes);
+        _json = new(WatchResponse.Descriptor);
+        _body.Write("{\"result\":"u8);
+        Write(answer.EncodeHead());
+        return Task.CompletedTask;
     }
 
-    /// <summary>Flushes a large response in pieces, so that the slow-client timeout applies to each piece separately.</summary>
-    private async ValueTask WriteInChunksAsync(WatchAnswer answer)
+    public void Write(ReadOnlySpan<byte> fields)
     {
-        await _answers.WriteAsync(answer with { IsHeadOnly = true });
-        foreach (var field in answer.Events)
+        for (var offset = 0; offset < fields.Length;) offset = WritePiece(fields, offset);
+    }
+
+    /// <summary>Writes a piece of an event, and returns the offset of the next one.</summary>
+    public int WritePiece(ReadOnlySpan<byte> fields, int offset)
+    {
+        if (_json is not null)
         {
-            for (var written = 0; written < field.Length; written += ChunkBytes)
-            {
-                var chunk = field.AsMemory(written, Math.Min(ChunkBytes, field.Length - written));
-                _body.Write(chunk.Span);
-                _unflushedBytes += chunk.Length;
-                if (_unflushedBytes > MaxUnflushedBytes) await FlushChunkAsync();
-            }
+            _unflushedBytes += _json.Write(fields, ref offset, _body, PieceBytes);
+            return offset;
         }
 
-        await FlushAsync();
+        var piece = fields.Slice(offset, Math.Min(PieceBytes, fields.Length - offset));
+        _body.Write(piece);
+        _unflushedBytes += piece.Length;
+        return offset + piece.Length;
     }
 
-    /// <summary>Waits until the client has read everything.</summary>
+    public void End()
+    {
+        if (_json is null) return;
+        _json.End(_body);
+        _body.Write("}\n"u8);
+        (_json, _unflushedBytes) = (null, _unflushedBytes + 1);
+    }
+
+    /// <summary>Waits until the client has read nearly everything.</summary>
     /// <exception cref="StalledClientException">The client does not read its events.</exception>
     public async ValueTask FlushAsync()
     {
-        if (_unflushedBytes > 0) await FlushChunkAsync();
-        if (_takenBytes > 0) Dispose();
-    }
-
-    private async ValueTask FlushChunkAsync()
-    {
+        if (_unflushedBytes == 0) return;
         _unflushedBytes = 0;
-        var flush = _body.FlushAsync(_cancellationToken);
-        if (_takenBytes == 0 || flush.IsCompleted)
-        {
-            await flush;
-            return;
-        }
-
-        try
-        {
-            await flush.AsTask().WaitAsync(SlowClientGuard.Timeout, _time);
-        }
-        catch (TimeoutException)
-        {
-            throw new StalledClientException(
-                $"it read less than {MaxUnflushedBytes >> 10} KiB of events in {SlowClientGuard.Timeout.TotalSeconds} s");
-        }
-    }
-
-    public bool TryTakeMemory(long sizeBytes)
-    {
-        if (_unflushedBytes + sizeBytes <= MemoryBudget.SmallBytes) return true;
-
-        // Events cannot be dropped, so cap the reservation at a size that the budget can grant.
-        sizeBytes = Math.Min(sizeBytes, _memory.LimitBytes / 2);
-        if (!_memory.TryTake(sizeBytes)) return false;
-        _takenBytes += sizeBytes;
-        return true;
-    }
-
-    public async ValueTask TakeMemoryAsync(long sizeBytes)
-    {
-        while (!TryTakeMemory(sizeBytes)) await WaitForMemoryAsync();
-    }
-
-    public async ValueTask WaitForMemoryAsync()
-    {
-        // Flush first, because other streams may be waiting for the memory that this stream holds.
-        if (_takenBytes > 0 || _unflushedBytes > 0) await FlushAsync();
-        else await Task.Delay(s_memoryRetryDelay, _time, _cancellationToken);
-    }
-
-    public void Dispose()
-    {
-        _memory.Return(_takenBytes);
-        _takenBytes = 0;
+        var flushed = await SlowClientGuard.WaitAsync(_body.FlushAsync(_cancellationToken), Memory, _time);
+        if (flushed.IsCompleted) _cancellationToken.ThrowIfCancellationRequested();
     }
 }

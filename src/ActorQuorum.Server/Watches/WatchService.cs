@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -21,9 +22,10 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         var http = context.GetHttpContext();
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys), time);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        using var output = new WatchOutput(answers, http.Response.BodyWriter, options.EventMemory, time, cancellation.Token)
+        var output = new WatchOutput(answers, http.Response.BodyWriter, time, cancellation.Token)
         {
-            IsJson = context is GatewayCallContext,
+            Gateway = context as GatewayCallContext,
+            Memory = http.Features.Get<MemoryReservation>(),
         };
         var receiving = ReceiveAsync(requests, stream, cancellation.Token);
         try

@@ -10,12 +10,19 @@ internal sealed record WatchServiceOptions
     /// <summary>The size above which a response is split, if the watch requested fragments.</summary>
     public int FragmentBytes { get; init; } = 2 << 20;
 
+    /// <summary>The size of a response must fit into an <see cref="int"/>.</summary>
+    public int MaxResponseBytes { get; init; } = 2000 << 20;
+
     public int MaxWatches { get; init; } = 100_000;
 
     /// <summary>Lets the watches that read old history enter the thread pool one at a time. All streams share it.</summary>
     public SemaphoreSlim CatchUpGate { get; } = new(1);
 
+    /// <summary>The memory for large events while they are loaded.</summary>
     public MemoryBudget EventMemory { get; init; } = MemoryBudget.Unlimited;
+
+    /// <summary>The memory for keeping large events while clients read them.</summary>
+    public MemoryBudget SpareMemory { get; init; } = MemoryBudget.Unlimited;
 
     public MemoryBudget WatchMemory { get; init; } = MemoryBudget.Unlimited;
 }

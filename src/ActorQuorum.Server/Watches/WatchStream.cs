@@ -16,9 +16,12 @@ namespace ActorQuorum.Server.Watches;
 internal sealed class WatchStream : IDisposable
 {
     private const int MaxQueuedRequests = 16;
-    private const int MaxChanges = 1000;
 
-    // Limits the size of a batch, because the whole batch is buffered before the sender waits for the client.
+    // A larger request is the only one in the queue.
+    private const int SmallRequestBytes = 512;
+    private const int MaxRetainedChanges = 64;
+
+    // Limits the size of a batch, so that the other watches of the stream get their turn.
     private const int MaxBytes = 64 << 10;
 
     // The measured memory overhead of one watch, excluding its key.
@@ -41,6 +44,7 @@ internal sealed class WatchStream : IDisposable
     private readonly Channel<Func<ValueTask>> _work = Channel.CreateUnbounded<Func<ValueTask>>(new() { SingleReader = true });
     private readonly SemaphoreSlim _requestSlots = new(MaxQueuedRequests);
     private WatchOutput _output = null!;
+    private EventSender _sender = null!;
     private CancellationToken _cancellationToken;
     private long _nextId;
     private bool _notifiesProgress;
@@ -60,10 +64,11 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
     public async Task EnqueueAsync(WatchRequest request, CancellationToken cancellationToken)
     {
-        await _requestSlots.WaitAsync(cancellationToken);
+        var slots = request.CalculateSize() > SmallRequestBytes ? MaxQueuedRequests : 1;
+        for (var i = 0; i < slots; i++) await _requestSlots.WaitAsync(cancellationToken);
         _work.Writer.TryWrite(async () =>
         {
-            _requestSlots.Release();
+            _requestSlots.Release(slots);
             await HandleAsync(request);
         });
     }
@@ -74,6 +79,7 @@ internal sealed class WatchStream : IDisposable
     public async Task SendAsync(WatchOutput output, CancellationToken cancellationToken)
     {
         (_output, _cancellationToken) = (output, cancellationToken);
+        _sender = new(output, _events, _hub.Reader, _options, _time, cancellationToken);
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_work.Reader.TryRead(out var work)) await work();
@@ -160,12 +166,12 @@ internal sealed class WatchStream : IDisposable
         await _output.SendAsync(new(Header(_hub.Source.History.Revision), id) { IsCanceled = true });
     }
 
-    private ValueTask EndAsCompactedAsync(StreamWatch watch, long revision, string reason)
+    private ValueTask EndAsync(StreamWatch watch, long compactRevision = 0, string reason = "")
     {
         End(watch);
 
         // As in etcd, this header has no revision.
-        return _output.SendAsync(new(Header(0), watch.Id) { IsCanceled = true, CompactRevision = revision, CancelReason = reason });
+        return _output.SendAsync(new(Header(0), watch.Id) { IsCanceled = true, CompactRevision = compactRevision, CancelReason = reason });
     }
 
     private void End(StreamWatch watch)
@@ -186,12 +192,12 @@ internal sealed class WatchStream : IDisposable
     {
         if (watch.IsClosed) return;
         var next = watch.Changes.Next;
-        if (_hub.Source.History.Revision - next > MaxChanges) await YieldAsync();
-        var state = watch.ReadBatch(_changes, MaxChanges, MaxBytes);
+        if (_hub.Source.History.Revision - next > StreamWatch.MaxChanges) await YieldAsync();
+        var state = watch.ReadBatch(_changes, MaxBytes);
         if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
         if (state == WatchState.Compacted)
         {
-            await EndAsCompactedAsync(watch, watch.Changes.CompactedRevision, reason: "");
+            await EndAsync(watch, watch.Changes.CompactedRevision);
             return;
         }
 
@@ -200,17 +206,16 @@ internal sealed class WatchStream : IDisposable
             watch.IsQuiet = false;
             try
             {
-                if (!await SendEventsAsync(watch))
+                if (!await _sender.SendAsync(watch, Header(watch.Changes.Next - 1), watch.GetEvents(_changes)))
                 {
                     (watch.Changes.Next, state) = (next, WatchState.Behind);
                     ClearChanges();
-                    await _output.WaitForMemoryAsync();
+                    await _sender.WaitForMemoryAsync();
                 }
             }
             catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
             {
-                // Every client recovers from a compaction by reading the keys again, which is the remedy here too.
-                await EndAsCompactedAsync(watch, _changes[^1].ModRevision + 1, $"actorquorum: {tooLarge.Message}");
+                await EndAsync(watch, reason: $"actorquorum: {tooLarge.Message}");
                 return;
             }
             finally
@@ -234,36 +239,8 @@ internal sealed class WatchStream : IDisposable
     private void ClearChanges()
     {
         _changes.Clear();
-
-        // The list can grow far beyond MaxChanges, because a revision is never split, even for a large delete.
-        if (_changes.Capacity > 2 * MaxChanges) _changes.Capacity = 0;
+        if (_changes.Capacity > MaxRetainedChanges) _changes.Capacity = 0;
     }
-
-    /// <summary>Sends the changes that were read. Returns false if they must be read again, for example for lack of memory.</summary>
-    private async ValueTask<bool> SendEventsAsync(StreamWatch watch)
-    {
-        var header = Header(watch.Changes.Next - 1);
-        for (int first = 0, next = 0; first < _changes.Count; first = next)
-        {
-            var sizeBytes = 0L;
-            do sizeBytes += GetSize(watch, _changes[next++]);
-            while (next < _changes.Count && !(watch.WantsFragments && sizeBytes + GetSize(watch, _changes[next]) > _options.FragmentBytes));
-
-            if (first > 0) await _output.TakeMemoryAsync(sizeBytes);
-            else if (!_output.TryTakeMemory(sizeBytes)) return false;
-            if (await _events.TryEncodeAsync(_hub.Reader, watch, _changes[first..next], sizeBytes, _cancellationToken) is not { } events)
-            {
-                // Reading again reports the compaction, but would repeat fragments that were sent.
-                return first == 0 ? false : throw new QuorumException(QuorumError.TimedOut, "the events were compacted while being sent");
-            }
-
-            await _output.WriteAsync(new(header, watch.Id) { Events = events, IsFragment = next < _changes.Count });
-        }
-
-        return true;
-    }
-
-    private static long GetSize(StreamWatch watch, KeyVersion change) => EventAnswer.GetSize(change, watch.GetPrevious(change));
 
     /// <summary>Starts the timer for progress notifications, unless it is already running.</summary>
     private void StartProgressTimer()

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Sockets;
@@ -31,7 +32,8 @@ internal static class NodeSystem
 
         var log = options.Loggers;
         var loops = new EventLoops(cause => Log(log, cause));
-        var load = new InboundLoad(options.Limits.PeerQueue, settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue);
+        var queueBytes = settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue;
+        var load = new InboundLoad(options.Limits.PeerQueue, Math.Min(queueBytes, HeapAccount.Process.ReceiveQueueBytes));
         var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
         if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));

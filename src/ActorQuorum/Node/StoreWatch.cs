@@ -1,6 +1,8 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Requests;
@@ -14,6 +16,7 @@ internal static class StoreWatch
 {
     private const int MaxChanges = 1000;
     private const long MaxBytes = 1 << 20;
+    private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>If <paramref name="from"/> is 0, reads the changes after revision <paramref name="now"/>.</summary>
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
@@ -33,7 +36,7 @@ internal static class StoreWatch
             {
                 var end = first + 1;
                 while (end < changes.Count && changes[end].ModRevision == changes[first].ModRevision) end++;
-                if (await TryLoadAsync(hub.Reader, changes[first..end], watch, cancellationToken).AnyContext() is not { } loaded)
+                if (await TryLoadAsync(hub, changes[first..end], watch, cancellationToken).AnyContext() is not { } loaded)
                 {
                     (watch.Next, state) = (changes[first].ModRevision, WatchState.Behind);
                     break;
@@ -49,23 +52,35 @@ internal static class StoreWatch
     }
 
     /// <summary>Reads the values of one revision. Returns null if they have been compacted in the meantime.</summary>
+    /// <exception cref="QuorumException">The values can never fit into memory. One revision can delete the whole store.</exception>
     private static async Task<StoreChanges?> TryLoadAsync(
-        ValueReader reader, List<KeyVersion> changes, Watch watch, CancellationToken cancellationToken)
+        WatchHub hub, List<KeyVersion> changes, Watch watch, CancellationToken cancellationToken)
     {
+        var sizeBytes = 0L;
+        foreach (var change in changes) sizeBytes += (change.Reference?.Length ?? 0L) + (watch.GetPrevious(change)?.Reference?.Length ?? 0);
+        if (sizeBytes > hub.MaxLoadedBytes)
+        {
+            throw new QuorumException(
+                QuorumError.TooLarge,
+                $"the changes of revision {changes[0].ModRevision} have {sizeBytes} bytes of values, but this member has memory for "
+                + $"{hub.MaxLoadedBytes}; read the keys again and watch from there, and delete fewer keys at a time");
+        }
+
+        // Changes cannot be dropped, so cap the reservation at a size that the budget can grant.
+        var takenBytes = sizeBytes > MemoryBudget.SmallBytes ? Math.Min(sizeBytes, hub.Memory.LimitBytes / 4) : 0;
+        while (takenBytes > 0 && !hub.Memory.TryTakeRequest(takenBytes))
+            await Task.Delay(s_memoryRetryDelay, NodeTime.Instance, cancellationToken).ConfigureAwait(false);
         try
         {
-            watch.ThrowIfTooLarge(changes, withPrevious: true);
-            return await reader.RunAsync((changes, watch), Load, cancellationToken).ConfigureAwait(false);
+            return await hub.Reader.RunAsync((changes, watch), Load, cancellationToken).ConfigureAwait(false);
         }
         catch (ValueUnavailableException failure)
         {
             return failure.Problem == ValueProblem.Gone ? null : throw new QuorumException(QuorumError.Refused, Refusal.ValueLost.Error);
         }
-        catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
+        finally
         {
-            // Every reader recovers from a compaction by reading the keys again, which is the remedy here too.
-            var revision = changes[0].ModRevision;
-            throw new CompactedException($"cannot watch from revision {revision}: {tooLarge.Message}", revision + 1);
+            if (takenBytes > 0) hub.Memory.Return(takenBytes);
         }
     }
 

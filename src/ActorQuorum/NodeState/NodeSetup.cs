@@ -114,6 +114,7 @@ internal sealed class NodeSetup(
         Seed = Seed,
         AppendSizeBytes = options.Limits.AppendSizeBytes,
         AppendWindow = options.Limits.AppendWindow,
+        AppendWindowBytes = Memory.Account?.AppendWindowBytes ?? long.MaxValue,
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
         LogMemoryBytes = LogMemoryBytes,
@@ -122,8 +123,11 @@ internal sealed class NodeSetup(
         HeldEntries = SnapshotOptions.HeldEntries,
         HeldSizeBytes = SnapshotOptions.HeldSizeBytes,
 
-        // Twice the total size of the requests that can be pending. The limit is reached only if abandoned requests pile up in the log.
-        UncommittedSizeBytes = 2 * options.Limits.PendingSizeBytes * identity.Members.Count,
+        // Twice the total size of the requests that can be pending, but at most a quarter of the heap. The limit is reached only if
+        // abandoned requests pile up in the log.
+        UncommittedSizeBytes = Math.Min(
+            2 * options.Limits.PendingSizeBytes * identity.Members.Count,
+            Math.Max(Memory.Account?.TotalBytes / 4 ?? long.MaxValue, 2L * options.Limits.RequestSizeBytes)),
     };
 
     private DiskUse MeasureDiskUse(long logBytes)

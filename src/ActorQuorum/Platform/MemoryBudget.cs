@@ -3,27 +3,31 @@ using System.Runtime;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// Limits the memory held by client requests and by responses that are being built or sent. Part of the budget is reserved for
-/// small allocations, so that clients that read large responses slowly cannot starve the others.
+/// A part of the <see cref="HeapAccount"/>. Work takes memory from a budget before it allocates, and its owner returns it. Large answers
+/// may fill three quarters, and large requests seven eighths. The rest is kept for small requests, such as deletes, locks and health
+/// checks.
 /// </summary>
 internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 {
-    /// <summary>Answers up to this size are not counted, because the limit on concurrent calls already caps their total size.</summary>
+    /// <summary>Answers up to this size are charged only to their connection, while they wait in its buffers.</summary>
     public const int SmallBytes = 16 << 10;
 
     /// <summary>The overhead of a call, excluding its request and its answer.</summary>
     public const int CallBytes = 8 << 10;
 
-    private const int ReservedShare = 4;
-    private const int ShareOfProcess = 4;
+    /// <summary>The overhead of an open stream.</summary>
+    public const int StreamBytes = 16 << 10;
+
+    private const int AllEighths = 8;
+    private const int RequestEighths = 7;
+    private const int AnswerEighths = 6;
 
     // Arrays of this size or larger go on the large object heap. Garbage there can grow to several times the size of the live data
     // before it is collected.
     private const int LargeObjectBytes = 85_000;
     private const int ShareOfOldAnswers = 4;
 
-    private static readonly MemoryBudget s_process = Create(long.MaxValue);
-
+    private long _limitBytes = limitBytes;
     private long _takenBytes;
     private long _allocatedBytes;
     private int _collections;
@@ -31,53 +35,68 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <summary>A budget with no practical limit, for nodes without clients.</summary>
     public static MemoryBudget Unlimited { get; } = new(long.MaxValue / 2);
 
-    public long LimitBytes => limitBytes;
+    /// <summary>The current limit. It shrinks when the stores of the process leave less room.</summary>
+    public long LimitBytes
+    {
+        get => Math.Min(Volatile.Read(ref _limitBytes), parent is null ? long.MaxValue : parent.LimitBytes / Divisor);
+        set => Volatile.Write(ref _limitBytes, value);
+    }
+
+    /// <summary>The most that <see cref="TryTake(long)"/> can grant, even if nothing else is taken.</summary>
+    public long MaxBytes => LimitBytes / AllEighths * AnswerEighths;
+
+    /// <summary>The most that <see cref="TryTakeRequest"/> can grant.</summary>
+    public long MaxRequestBytes => LimitBytes / AllEighths * RequestEighths;
 
     public long TakenBytes => Interlocked.Read(ref _takenBytes);
+
+    /// <summary>The account of the process, if this is the budget of a real node. Null in the simulator.</summary>
+    public HeapAccount? Account { get; init; }
+
+    /// <summary>Shared by a budget and all its parts.</summary>
+    public ClientWaits Waits { get; } = parent?.Waits ?? new();
 
     /// <summary>
     /// A view of this budget for partial results that are later copied into the final answer. Each part is charged twice its size, to
     /// leave room for the copy.
     /// </summary>
-    public MemoryBudget ForParts => field ??= new(limitBytes, this) { IsForParts = true };
+    public MemoryBudget ForParts => field ??= new(long.MaxValue, this) { IsForParts = true };
 
     private bool IsForParts { get; init; }
 
-    /// <summary>The budget of a node: <c>limits.client-memory</c>, but at most a quarter of the memory that this process can use.</summary>
-    public static MemoryBudget Create(long clientMemoryBytes) =>
-        new(Math.Min(clientMemoryBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ShareOfProcess));
+    private int Divisor { get; init; } = 1;
+
+    /// <summary>Returns a budget for the clients of one node in this process.</summary>
+    public static MemoryBudget Create(long clientMemoryBytes) => HeapAccount.Process.CreateBudget(clientMemoryBytes);
 
     /// <summary>
     /// Counts a request or a peer message as garbage, which could otherwise grow as large as the key index. A message is copied about
     /// four times. Only two copies are counted, to keep collections rare: each one scans the whole index.
     /// </summary>
-    public static void RecordMessage(int sizeBytes) => s_process.RecordArrays(sizeBytes, count: 2);
+    public static void RecordMessage(int sizeBytes) => HeapAccount.Process.Clients.RecordArrays(sizeBytes, count: 2);
 
-    public bool TryTake(long sizeBytes)
-    {
-        var limit = sizeBytes > SmallBytes ? limitBytes - (limitBytes / ReservedShare) : limitBytes;
-        var taken = TakenBytes;
-        while (taken + sizeBytes <= limit)
-        {
-            var seen = Interlocked.CompareExchange(ref _takenBytes, taken + sizeBytes, taken);
-            if (seen == taken)
-            {
-                if (parent is null || parent.TryTake(sizeBytes)) return true;
-                Interlocked.Add(ref _takenBytes, -sizeBytes);
-                return false;
-            }
+    /// <summary>Returns a part of this budget, whose limit is a fraction of this one's.</summary>
+    public MemoryBudget CreateShare(int divisor) => new(long.MaxValue, this) { Divisor = divisor };
 
-            taken = seen;
-        }
+    public bool IsPartOf(MemoryBudget budget) => this == budget || parent?.IsPartOf(budget) == true;
 
-        return false;
-    }
+    /// <summary>Takes memory. If there is not enough, stalled clients lose theirs.</summary>
+    public bool TryTake(long sizeBytes) => TryTake(sizeBytes, sizeBytes > SmallBytes ? AnswerEighths : AllEighths, reclaims: true);
+
+    /// <summary>Takes memory that no reader can hold up. It is available even if unread answers have used their part.</summary>
+    public bool TryTakeRequest(long sizeBytes) => TryTake(sizeBytes, sizeBytes > SmallBytes ? RequestEighths : AllEighths, reclaims: true);
+
+    /// <summary>Takes memory that is not worth ending another client's call.</summary>
+    public bool TryTakeSpare(long sizeBytes) => TryTake(sizeBytes, AnswerEighths, reclaims: false);
 
     public void Return(long sizeBytes)
     {
         Interlocked.Add(ref _takenBytes, -sizeBytes);
         parent?.Return(sizeBytes);
     }
+
+    /// <summary>Returns everything that was taken from this share. Its users must have ended.</summary>
+    public void ReturnAll() => Return(TakenBytes);
 
     public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(IsForParts ? 2 * sizeBytes : sizeBytes);
 
@@ -92,11 +111,16 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <summary>Counts short-lived arrays. Starts a background garbage collection if many large ones have piled up.</summary>
     public void RecordArrays(int sizeBytes, int count)
     {
-        parent?.RecordArrays(sizeBytes, count);
-        if (parent is not null || sizeBytes < LargeObjectBytes) return;
+        if (sizeBytes < LargeObjectBytes) return;
+        if (parent is not null && Account is null)
+        {
+            parent.RecordArrays(sizeBytes, count);
+            return;
+        }
+
         var collections = GC.CollectionCount(GC.MaxGeneration);
         if (Interlocked.Exchange(ref _collections, collections) != collections) Interlocked.Exchange(ref _allocatedBytes, 0);
-        if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= limitBytes / ShareOfOldAnswers) return;
+        if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= LimitBytes / ShareOfOldAnswers) return;
         Interlocked.Exchange(ref _allocatedBytes, 0);
 
         // Batch mode has no background collections, so a collection would pause the process.
@@ -106,5 +130,25 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public void ReturnAnswer(long sizeBytes)
     {
         if (sizeBytes > SmallBytes) Return(IsForParts ? 2 * sizeBytes : sizeBytes);
+    }
+
+    private bool TryTake(long sizeBytes, int eighths, bool reclaims)
+    {
+        var limit = LimitBytes;
+        limit -= limit / AllEighths * (AllEighths - eighths);
+        while (true)
+        {
+            var taken = TakenBytes;
+            if (taken + sizeBytes > limit)
+            {
+                if (!reclaims || !Waits.TryReclaim(this, taken + sizeBytes - limit)) return false;
+            }
+            else if (Interlocked.CompareExchange(ref _takenBytes, taken + sizeBytes, taken) == taken)
+            {
+                if (parent is null || parent.TryTake(sizeBytes, eighths, reclaims)) return true;
+                Interlocked.Add(ref _takenBytes, -sizeBytes);
+                return false;
+            }
+        }
     }
 }

@@ -42,6 +42,24 @@ internal sealed class PendingRequests(NodeSetup node)
     /// <summary>The number of commands from this node's own clients that ended without a result.</summary>
     public long FailedCommandCount { get; private set; }
 
+    /// <summary>The memory for large requests and results. It outlives the node, so return all of it when the node has ended.</summary>
+    public MemoryBudget Memory { get; } = node.Memory.CreateShare(divisor: 1);
+
+    /// <summary>Returns false if there is no memory for a large request. It counts twice, because it is copied on its way.</summary>
+    public bool TryAdd(Request request, TimeSpan now)
+    {
+        if (request.Payload.Length > MemoryBudget.SmallBytes)
+        {
+            // The server has charged the original too. With this cap, a request of half the budget can still fit.
+            var sizeBytes = (int)Math.Min(2L * request.Payload.Length, Memory.LimitBytes / 4);
+            if (!Memory.TryTakeRequest(sizeBytes)) return false;
+            request.TakenBytes = sizeBytes;
+        }
+
+        Add(request, now);
+        return true;
+    }
+
     public void Add(Request request, TimeSpan now)
     {
         request.Id = ++_lastId;
@@ -117,7 +135,7 @@ internal sealed class PendingRequests(NodeSetup node)
     public void KeepResult(Request request, CommandResult result)
     {
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
-        request.Result = result.Payload.Length <= MemoryBudget.SmallBytes || node.Memory.TryTake(result.Payload.Length)
+        request.Result = result.Payload.Length <= MemoryBudget.SmallBytes || Memory.TryTake(result.Payload.Length)
             ? result
             : Refusal.AnswerLost.At(result.Revision);
     }
@@ -129,7 +147,8 @@ internal sealed class PendingRequests(NodeSetup node)
 
         // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
-        if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) node.Memory.Return(sizeBytes);
+        if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) Memory.Return(sizeBytes);
+        if (request.TakenBytes > 0) Memory.Return(request.TakenBytes);
         _sizeBytes -= request.Payload.Length;
         if (IsOwnCommand(request)) CommandCount--;
         return true;

@@ -14,7 +14,7 @@ internal sealed partial class KeyValueStore
     private const long MinDiskGainBytes = 16 << 20;
 
     /// <summary>The memory limit of the state. Once the state exceeds 75% of a limit, old versions are compacted to make room.</summary>
-    public long QuotaBytes { get; init; } = long.MaxValue;
+    public long QuotaBytes { get; set; } = long.MaxValue;
 
     /// <summary>The limit for the state together with its values on the disk.</summary>
     public long DiskQuotaBytes { get; init; } = long.MaxValue;

@@ -56,7 +56,7 @@ internal sealed partial class KeyValueStore
         long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
     {
         (_answerLimitBytes, _processors, _memory) = (answerLimitBytes, processors ?? ProcessorSet.None, memory ?? MemoryBudget.Unlimited);
-        Watches = new(_index.History, _compacted);
+        Watches = new(_index.History, _compacted) { Memory = _memory };
     }
 
     public WatchHub Watches { get; }

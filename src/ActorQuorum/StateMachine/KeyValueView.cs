@@ -141,7 +141,7 @@ internal sealed class KeyValueView(
 
         // Check again, because a compaction during the read may have dropped versions.
         return path.OldestRead < compacted.Value ? Refusal.Compacted.At(Revision)
-            : answer is not null ? ToResult(answer.Encode(memory))
+            : answer is not null ? ToResult(answer.Encode(memory), copies: 2)
             : run.Refusal!.At(Revision);
     }
 
@@ -183,7 +183,9 @@ internal sealed class KeyValueView(
         : Index.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseAnswers.EncodeKeys(lease, memory))
         : Refusal.NoSuchLease.At(Revision);
 
-    private CommandResult ToResult(EncodedAnswer answer) => answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemory.At(Revision);
+    /// <summary>A txn has two copies of its answer, because the parts are built first.</summary>
+    private CommandResult ToResult(EncodedAnswer answer, int copies = 1) =>
+        answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemoryFor(answer.SizeBytes, memory.MaxBytes / copies).At(Revision);
 
     private CommandResult Answer(ReadOnlyMemory<byte> payload) => new(0, null, Revision, payload);
 }

@@ -119,18 +119,11 @@ public sealed class LargeStoreTests : IAsyncLifetime
             await client.Store.DeleteAsync(StoreRange.Between(GetKey(from).Memory, GetKey(from + KeysPerRequest).Memory));
         await client.Store.DeleteAsync(StoreRange.Between(GetKey(ManyKeys).Memory, GetKey(Keys - 1).Memory));
 
-        // The small deletes arrive with their previous values. The large one ends only the watch that asks for them.
-        (await ReadChangesAsync(client, first, ManyKeys))[^1].Previous!.Value.ShouldBe(GetBytes(ManyKeys - 1));
+        // All deletes arrive with their previous values, also the one whose values exceed the heap.
         var large = first + (ManyKeys / KeysPerRequest);
-        var refused = await Should.ThrowAsync<CompactedException>(() => ReadChangesAsync(client, large, count: 1));
-        refused.Message.ShouldContain("but this member has memory for");
-        refused.CompactedRevision.ShouldBe(large + 1);
-        await stream.RequestStream.WriteAsync(new()
-        {
-            CreateRequest = new() { Key = GetKey(0), RangeEnd = GetKey(Keys), StartRevision = large, PrevKv = true },
-        });
-        (await NextAsync(stream)).Created.ShouldBeTrue();
-        (await NextAsync(stream)).CancelReason.ShouldContain("but this member has memory for");
+        var changes = await ReadChangesAsync(client, first, Keys - 1);
+        changes[ManyKeys - 1].Previous!.Value.ShouldBe(GetBytes(ManyKeys - 1));
+        changes[^1].Previous!.Value.ShouldBe(GetBytes(Keys - 2));
 
         await node.CompactAsync(large);
         await Eventually.HoldsAsync(

@@ -199,13 +199,14 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     public async Task Anonymous_streams_leave_memory_for_the_streams_of_users()
     {
         await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
-        var streams = new StreamBudgets(new(limitBytes: 160), _access);
+        var streams = new StreamBudgets(new(limitBytes: 80 * Platform.MemoryBudget.StreamBytes), _access);
 
         CountAccepted(As("")).ShouldBe(10);
         CountAccepted(Context("/", "token", "forged")).ShouldBe(0);
         CountAccepted(As("alice")).ShouldBe(30);
 
-        int CountAccepted(ServerCallContext call) => Enumerable.Range(0, 100).Count(_ => streams.Select(call.GetHttpContext()).TryTake(1));
+        int CountAccepted(ServerCallContext call) =>
+            Enumerable.Range(0, 100).Count(_ => streams.TryOpen(call.GetHttpContext()) is not null);
     }
 
     private async Task ChangeAsync(AuthChange change) =>

@@ -91,7 +91,7 @@ public sealed class MapActorQuorumTests
         await using var program = await WebProgram.StartAsync(
             options: WebProgram.Options() with { Limits = new() { ClientMemoryBytes = 64 << 10 } });
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[100 << 10]) };
-        (await program.Grpc.CallAsync(ServerRig.Put, put)).Message.ShouldBe("etcdserver: too many requests");
+        (await program.Grpc.CallAsync(ServerRig.Put, put)).Message!.ShouldContain("but this member has memory for 57344");
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Http;
+using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Requests;
 using Google.Protobuf;
 using Grpc.Core;
@@ -21,28 +22,103 @@ public sealed class AnswerMemoryTests
     private readonly ManualTime _time = new();
 
     [Fact]
-    public async Task Unread_answers_stay_within_the_budget_and_other_clients_are_served()
+    public async Task Unread_answers_stay_within_the_budget_and_give_way_to_other_clients()
     {
-        const int Calls = 300;
         await using var rig = await OpenAsync();
         using var stalled = await StalledClient.ConnectAsync(rig.Server.Address);
 
-        // Twelve responses fit, because a quarter of the budget is reserved for small requests. These calls go first, because the
-        // combined overhead of all the calls could otherwise crowd out one response.
+        // Twelve responses fit, because a quarter of the budget is kept for requests.
         const int Answers = 12;
         for (var i = 0; i < Answers; i++) await stalled.CallAsync(ServerRig.Range, s_large);
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > Answers * ValueBytes, "the first answers wait");
-        for (var i = Answers; i < Calls; i++) await stalled.CallAsync(ServerRig.Range, s_large);
-        await Eventually.ShouldBeAsync(() => stalled.Refused == Calls - Answers, "all other calls are refused");
-        rig.Server.Budget.TakenBytes.ShouldBeInRange(Answers * ValueBytes, BudgetBytes);
-        (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("small") })).Code.ShouldBe(0);
-        (await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("small") })).Code.ShouldBe(0);
-        var refused = await rig.Client.SendAsync(ServerRig.Range, s_large);
-        (refused.Code, refused.Message).ShouldBe((8, Refusal.NoMemory.Error));
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count(wait => wait == SlowClientGuard.Timeout) == Answers, "the answers wait");
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("other"), Value = ByteString.CopyFrom(new byte[ValueBytes]) };
+        (await rig.Client.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
+        var reading = rig.Client.SendAsync(ServerRig.Range, s_large);
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(ClientWaits.Grace / 2), "the read waits for memory");
+        stalled.Reset.ShouldBe(0);
 
+        _time.Advance(ClientWaits.Grace);
+
+        (await reading.InTime()).Code.ShouldBe(0);
+        await Eventually.ShouldBeAsync(() => stalled.Reset == 1, "one stalled call is ended");
         stalled.Dispose();
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
-        (await rig.Client.SendAsync(ServerRig.Range, s_large)).Code.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task Stalled_watches_hold_up_neither_puts_nor_another_watch()
+    {
+        const int Watches = 100;
+        await using var rig = await OpenAsync();
+        using var stalled = await StalledClient.ConnectAsync(rig.Server.Address);
+        var create = new WatchRequest { CreateRequest = new() { Key = s_key, StartRevision = 2 } };
+        for (var i = 0; i < Watches; i++) await stalled.CallAsync(ServerRig.Watch, WireClient.Frame(create));
+        await Eventually.ShouldBeAsync(
+            () => _time.Waiting.Count(wait => wait == SlowClientGuard.Timeout) == Watches, "all watches wait for their client");
+
+        var put = new PutRequest { Key = s_key, Value = ByteString.CopyFrom(new byte[ValueBytes]) };
+        (await rig.Client.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
+        await using var answers = await rig.Client.OpenAsync(ServerRig.Watch, create);
+        (await WireClient.ReadAsync(answers, WatchResponse.Parser)).Created.ShouldBeTrue();
+        (await WireClient.ReadAsync(answers, WatchResponse.Parser)).Events.Single().Kv.Value.Length.ShouldBe(ValueBytes);
+
+        _time.Advance(SlowClientGuard.Timeout);
+        await Eventually.ShouldBeAsync(() => stalled.Reset == Watches, "the stalled streams are ended");
+    }
+
+    [Fact]
+    public async Task A_client_that_stops_reading_its_keep_alives_is_disconnected()
+    {
+        await using var rig = await OpenAsync();
+        using var stalled = await StalledClient.ConnectAsync(rig.Server.Address);
+        var keepAlive = WireClient.Frame(new LeaseKeepAliveRequest { ID = 1 });
+        rig.Node.MissesLeases = true;
+
+        await stalled.CallAsync(ServerRig.LeaseKeepAlive, [.. Enumerable.Repeat(keepAlive, 2000).SelectMany(frame => frame)]);
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(SlowClientGuard.Timeout), "the server waits for the client");
+        _time.Advance(SlowClientGuard.Timeout);
+
+        await Eventually.ShouldBeAsync(() => stalled.Reset == 1, "the stream is ended");
+        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
+    }
+
+    [Fact]
+    public async Task An_answer_that_can_never_fit_gets_a_final_error_and_a_write_says_that_it_was_applied()
+    {
+        await using var rig = await OpenAsync();
+        rig.Server.Budget.LimitBytes = ValueBytes;
+
+        var read = await rig.Client.SendAsync(ServerRig.Range, s_large);
+        var write = await rig.Client.CallAsync(ServerRig.DeleteRange, new DeleteRangeRequest { Key = s_key, PrevKv = true });
+
+        read.Code.ShouldBe(3);
+        read.Message.ShouldNotBeNull().ShouldContain("but this member has memory for 750000; ask for less with limit or keys_only");
+        write.Message.ShouldBe(Refusal.AnswerLost.Error);
+    }
+
+    [Fact]
+    public async Task Json_needs_no_more_memory_than_grpc()
+    {
+        await using var rig = await OpenAsync();
+        rig.Server.Budget.LimitBytes = 2 * ValueBytes;
+        using var client = new JsonClient(rig.Server.Address);
+
+        var reply = await client.PostAsync("/v3/kv/range", $$"""{"key":"{{s_key.ToBase64()}}"}""");
+
+        var answer = RangeResponse.Parser.ParseJson(reply.Body);
+        (answer.Header.Revision, answer.Kvs.Single().Value.Length, answer.Count).ShouldBe((2, ValueBytes, 1));
+    }
+
+    [Fact]
+    public async Task Json_with_more_objects_than_fit_into_memory_is_refused_before_it_is_parsed()
+    {
+        await using var rig = await OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+
+        var reply = await client.PostAsync("/v3/kv/txn", $$"""{"compare":[{{string.Join(',', Enumerable.Repeat("{}", 500_000))}}]}""");
+
+        reply.Status.ShouldBe(400);
+        reply.Body.ShouldContain("but this member has memory for");
     }
 
     [Fact]
@@ -54,7 +130,7 @@ public sealed class AnswerMemoryTests
 
         for (var i = 0; i < Streams; i++) await idle.CallAsync(ServerRig.Watch, []);
 
-        await Eventually.ShouldBeAsync(() => idle.Refused == Streams * 3 / 4, "the streams get a quarter of the budget");
+        await Eventually.ShouldBeAsync(() => idle.Refused == Streams * 3 / 4, "the streams get half of the budget");
         (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("small") })).Code.ShouldBe(0);
     }
 
@@ -109,20 +185,20 @@ public sealed class AnswerMemoryTests
         (await WireClient.ReadAsync(answers, WatchResponse.Parser)).Created.ShouldBeTrue();
         (await WireClient.ReadAsync(answers, WatchResponse.Parser)).Events.Single().Kv.Value.Length.ShouldBe(ValueBytes);
         await Eventually.ShouldBeAsync(
-            () => rig.Server.Budget.TakenBytes < 2 * MemoryBudget.CallBytes, "only the stream and its watch need memory");
+            () => rig.Server.Budget.TakenBytes < 2 * MemoryBudget.StreamBytes, "only the stream and its watch need memory");
     }
 
     [Theory]
+    [InlineData(false, 3, "actorquorum: the answer has 20000 bytes, but this member can convert only 9375 to JSON; use gRPC")]
     [InlineData(
-        65 << 20, 8, "actorquorum: the answer of 68157440 bytes exceeds the JSON limit of 67108864 bytes; set a limit, or use gRPC")]
-    [InlineData(
-        20_000, 14,
+        true, 14,
         "actorquorum: the request took effect, but there is no memory for its answer (limits.client-memory); read the keys instead")]
-    public void An_answer_that_is_too_large_for_json_is_refused_before_it_is_converted(int sizeBytes, int code, string error)
+    public void A_message_that_is_too_large_for_json_is_refused_before_it_is_converted(bool isWrite, int code, string error)
     {
         var budget = new MemoryBudget(limitBytes: 50_000);
         var call = new GatewayCallContext(new DefaultHttpContext(), ServerRig.Range, DateTime.MaxValue, CancellationToken.None);
-        var refused = Should.Throw<RpcException>(() => new AnswerMemory(budget).Reserve(sizeBytes, call, Refusal.AnswerLost));
+        var refused = Should.Throw<RpcException>(
+            () => new AnswerMemory(budget, _time).Reserve(20_000, call, isWrite ? Refusal.AnswerLost : Refusal.NoMemory));
         ((int)refused.StatusCode, refused.Status.Detail, budget.TakenBytes).ShouldBe((code, error, 0));
     }
 

@@ -15,7 +15,7 @@ public sealed class RequestLimitsTests
     public async Task Memory_is_released_when_a_client_stops_sending_its_message()
     {
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 10_000_000));
-        var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the server waits for the rest");
         budget.TakenBytes.ShouldBe(1_000_000 + MemoryBudget.CallBytes);
@@ -30,7 +30,7 @@ public sealed class RequestLimitsTests
     {
         var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
         var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time)
-            .AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
+            .AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
         for (var i = 0; i < 3; i++)
         {
@@ -48,7 +48,7 @@ public sealed class RequestLimitsTests
         const int PieceBytes = 50_000;
         var pipe = new Pipe(new PipeOptions(pauseWriterThreshold: 0));
         var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time)
-            .AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
+            .AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[PieceBytes], claimedLength: 5 * PieceBytes));
         for (var i = 1; i < 5; i++)
         {
@@ -78,7 +78,8 @@ public sealed class RequestLimitsTests
     public async Task A_message_can_arrive_byte_by_byte()
     {
         var pipe = new Pipe(new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false));
-        var admission = new RequestLimits(100, MemoryBudget.Unlimited, _time).AdmitAsync(pipe.Reader, CancellationToken.None).AsTask();
+        var admission = new RequestLimits(100, MemoryBudget.Unlimited, _time)
+            .AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         var frame = WireClient.Frame([11, 22, 33]);
         foreach (var next in frame)
         {
@@ -90,6 +91,22 @@ public sealed class RequestLimitsTests
         (await pipe.Reader.ReadAtLeastAsync(frame.Length)).Buffer.ToArray().ShouldBe(frame);
     }
 
+    [Fact]
+    public async Task A_sender_that_has_stalled_loses_its_memory_to_another_call()
+    {
+        var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 2_000_000));
+        await pipe.Writer.WriteAsync(WireClient.Frame([], claimedLength: 1_000_000));
+        var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
+        budget.TryTake(1_000_000).ShouldBeFalse();
+
+        _time.Advance(ClientWaits.Grace);
+
+        budget.TryTake(1_000_000).ShouldBeTrue();
+        (await admission.InTime()).Refusal.Detail.ShouldEndWith("other clients needed its memory");
+        budget.TakenBytes.ShouldBe(1_000_000);
+    }
+
     private static async Task<(int TakenBytes, Status Refusal)> AdmitAsync(RequestLimits limits) =>
-        await limits.AdmitAsync(PipeReader.Create(new ReadOnlySequence<byte>(WireClient.Frame(new byte[100]))), CancellationToken.None);
+        await limits.AdmitAsync(PipeReader.Create(new ReadOnlySequence<byte>(WireClient.Frame(new byte[100]))),
+            null, CancellationToken.None);
 }

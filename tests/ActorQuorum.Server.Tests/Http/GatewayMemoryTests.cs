@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Http;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Http;
@@ -54,6 +55,26 @@ public sealed class GatewayMemoryTests
         budget.TakenBytes.ShouldBe(1_000_000);
         time.Advance(TimeSpan.FromSeconds(10));
         (await reading.InTime()).Detail.ShouldBe("actorquorum: the request arrived too slowly: less than 32 KiB in 10 s");
+    }
+
+    [Fact]
+    public void Large_values_are_parsed_without_copies_of_their_text()
+    {
+        const int ValueBytes = 500_000;
+        var txn = new TxnRequest
+        {
+            Compare = { new Compare { Value = Create(1) } },
+            Success = { new RequestOp { RequestPut = new() { Key = ByteString.CopyFrom(7), Value = Create(2) } } },
+        };
+        var json = System.Text.Encoding.UTF8.GetBytes(txn.ToString());
+
+        var allocatedBytes = GC.GetAllocatedBytesForCurrentThread();
+        var parsed = GatewayJson.Read(json, TxnRequest.Descriptor);
+
+        (GC.GetAllocatedBytesForCurrentThread() - allocatedBytes).ShouldBeLessThan(8 * ValueBytes);
+        parsed.Equals(txn).ShouldBeTrue();
+
+        static ByteString Create(byte fill) => ByteString.CopyFrom([.. Enumerable.Repeat(fill, ValueBytes)]);
     }
 
     [Fact]

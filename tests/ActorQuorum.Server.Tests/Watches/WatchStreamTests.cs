@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -25,6 +26,7 @@ public sealed class WatchStreamTests : IDisposable
     private readonly CancellationTokenSource _cancellation = new();
     private readonly MemoryBudget _memory = new(limitBytes: 1 << 20);
     private readonly MemoryBudget _watchMemory = new(limitBytes: 2200);
+    private readonly MemoryBudget _spare = new(limitBytes: 1 << 20);
     private readonly Body _body = new();
     private readonly EventEncoder _events = new();
     private readonly WatchServiceOptions _options;
@@ -34,9 +36,12 @@ public sealed class WatchStreamTests : IDisposable
 
     public WatchStreamTests()
     {
-        _options = new() { FragmentBytes = 100, WatchMemory = _watchMemory };
+        _options = new()
+        {
+            FragmentBytes = 100, MaxResponseBytes = 500_000, WatchMemory = _watchMemory, EventMemory = _memory, SpareMemory = _spare,
+        };
         _stream = new(_node, _store.Watches, _options, _events, _ => null, _time);
-        _output = new(_client, _body, _memory, _time, _cancellation.Token);
+        _output = new(_client, _body, _time, _cancellation.Token) { PieceBytes = 32 << 10 };
         _sending = _stream.SendAsync(_output, _cancellation.Token);
     }
 
@@ -44,19 +49,73 @@ public sealed class WatchStreamTests : IDisposable
     {
         _cancellation.Cancel();
         _stream.Dispose();
-        _output.Dispose();
         _cancellation.Dispose();
     }
 
     [Fact]
-    public async Task A_revision_that_does_not_fit_into_a_response_ends_the_watch_as_compacted()
+    public async Task A_revision_that_does_not_fit_into_a_response_ends_the_watch_with_the_reason()
     {
-        _events.MaxResponseBytes = 5;
         await CreateAsync(new() { Key = Text("a") });
-        Put("a");
+        Put("a", new string('x', 500_000));
         var answer = await _client.NextAsync();
-        (answer.IsCanceled, answer.CompactRevision).ShouldBe((true, _store.Revision + 1));
-        answer.CancelReason.ShouldContain("a response can have only 5");
+        (answer.IsCanceled, answer.CompactRevision).ShouldBe((true, 0));
+        answer.CancelReason.ShouldContain("a response can have only 500000; watch with fragments");
+    }
+
+    [Fact]
+    public async Task A_revision_with_very_many_events_arrives_whole_and_after_the_earlier_ones()
+    {
+        const int Keys = 3000;
+        for (var i = 0; i < Keys; i++) Put($"a{i:D4}", "old");
+        var first = _store.Revision;
+        DeleteAll();
+
+        await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b"), StartRevision = first, PrevKv = true });
+        (await _client.NextAsync()).Header.Revision.ShouldBe(first);
+        var large = await _client.NextAsync();
+
+        await Eventually.ShouldBeAsync(() => _body.Written.WrittenCount == large.LaterBytes, "all events are written");
+        WatchResponse.Parser.ParseFrom(_body.Written.WrittenSpan).Events.Select(each => each.PrevKv.Key.ToStringUtf8())
+            .ShouldBe(Enumerable.Range(0, Keys).Select(i => $"a{i:D4}"));
+    }
+
+    [Fact]
+    public async Task A_response_is_never_completed_without_events_that_were_compacted_meanwhile()
+    {
+        _store.Watches.RetainedBytes = 0;
+        for (var i = 0; i < 3000; i++) Put($"a{i:D4}", "old");
+        await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b"), PrevKv = true });
+        _client.IsBlocked = true;
+        DeleteAll();
+        var large = await _client.NextAsync();
+
+        for (var i = 0; i < 3000; i++) Put("c");
+        _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _store.Revision }));
+        _client.IsBlocked = false;
+
+        await Should.ThrowAsync<StalledClientException>(() => _sending.InTime());
+        _body.Written.WrittenCount.ShouldBeLessThan(large.LaterBytes);
+    }
+
+    [Fact]
+    public async Task Without_spare_memory_a_waiting_stream_holds_no_event()
+    {
+        _spare.LimitBytes = 0;
+        await CreateAsync(new() { Key = Text("a") });
+        await Eventually.ShouldBeAsync(() => _body.Flushes == 1, "the first answer is sent");
+        _body.IsSlow = true;
+        var value = string.Concat(Enumerable.Range(0, 20_000));
+        Put("a", value);
+        var answer = await _client.NextAsync();
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for the client");
+        _memory.TakenBytes.ShouldBe(0);
+        await Eventually.ShouldBeAsync(() => IsEventFreed("a"), "the event is freed");
+
+        _body.IsSlow = false;
+        _body.Read();
+
+        await Eventually.ShouldBeAsync(() => _body.Written.WrittenCount == answer.LaterBytes, "the event is written");
+        WatchResponse.Parser.ParseFrom(_body.Written.WrittenSpan).Events.Single().Kv.Value.ToStringUtf8().ShouldBe(value);
     }
 
     [Fact]
@@ -107,12 +166,12 @@ public sealed class WatchStreamTests : IDisposable
     public async Task Large_events_wait_in_the_store_until_there_is_memory()
     {
         await CreateAsync(new() { Key = Text("a"), PrevKv = true });
-        _memory.TryTake(700_000).ShouldBeTrue();
+        _memory.TryTakeRequest(900_000).ShouldBeTrue();
         Put("a", new string('x', 100_000));
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for memory");
         _client.Waiting.ShouldBe(0);
 
-        _memory.Return(700_000);
+        _memory.Return(900_000);
         _time.Advance(TimeSpan.FromSeconds(1));
         (await _client.NextAsync()).SizeBytes.ShouldBeInRange(100_000, 110_000);
         await Eventually.ShouldBeAsync(() => _memory.TakenBytes == 0, "the client has read the event");
@@ -123,7 +182,7 @@ public sealed class WatchStreamTests : IDisposable
     {
         _store.Watches.RetainedBytes = 0;
         await CreateAsync(new() { Key = Text("a") });
-        _memory.TryTake(700_000).ShouldBeTrue();
+        _memory.TryTakeRequest(900_000).ShouldBeTrue();
         var value = PutAndForget("a", 100_000);
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for memory");
         Put("a");
@@ -131,22 +190,9 @@ public sealed class WatchStreamTests : IDisposable
         _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _store.Revision }));
         await Eventually.ShouldBeAsync(() => IsFreed(value), "the value is freed");
 
-        _memory.Return(700_000);
+        _memory.Return(900_000);
         _time.Advance(TimeSpan.FromSeconds(1));
         (await _client.NextAsync()).CompactRevision.ShouldBe(_store.Compacted);
-    }
-
-    [Fact]
-    public async Task A_stream_flushes_before_it_waits_for_memory()
-    {
-        await CreateAsync(new() { Key = Text("a") });
-        await CreateAsync(new() { Key = Text("a") });
-        _memory.TryTake(760_000).ShouldBeTrue();
-        _client.IsBlocked = true;
-        Put("a", new string('x', 20_000));
-        await _client.NextAsync();
-        _client.IsBlocked = false;
-        (await _client.NextAsync()).Events.Count.ShouldBe(1);
     }
 
     [Fact]
@@ -156,7 +202,7 @@ public sealed class WatchStreamTests : IDisposable
         await Eventually.ShouldBeAsync(() => _body.Flushes == 1, "the first answer is sent");
         _body.IsSlow = true;
         Put("a", new string('x', 300_000));
-        const int Pieces = 7;
+        const int Pieces = 10;
         for (var flushes = 2; flushes < 2 + Pieces; flushes++)
         {
             await Eventually.ShouldBeAsync(() => _body.Flushes == flushes && _time.Waiting.Count == 1, "the sender waits for the client");
@@ -164,7 +210,7 @@ public sealed class WatchStreamTests : IDisposable
             _body.Read();
         }
 
-        await Eventually.ShouldBeAsync(() => _memory.TakenBytes == 0, "the client has read the event");
+        await Eventually.ShouldBeAsync(() => _spare.TakenBytes == 0, "the client has read the event");
         _sending.IsCompleted.ShouldBeFalse();
     }
 
@@ -178,9 +224,8 @@ public sealed class WatchStreamTests : IDisposable
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the sender waits for the client");
         _time.Advance(SlowClientGuard.Timeout);
         (await Should.ThrowAsync<StalledClientException>(() => _sending.InTime()))
-            .Message.ShouldBe("it read less than 32 KiB of events in 10 s");
-        _output.Dispose();
-        _memory.TakenBytes.ShouldBe(0);
+            .Message.ShouldBe("it read less than 32 KiB in 10 s");
+        (_memory.TakenBytes, _spare.TakenBytes).ShouldBe((0, 0));
     }
 
     [Fact]
@@ -292,6 +337,19 @@ public sealed class WatchStreamTests : IDisposable
         _store.Announce();
     }
 
+    private void DeleteAll()
+    {
+        _store.Apply(1, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Text("a"), RangeEnd = Text("b") }));
+        _store.Announce();
+    }
+
+    private bool IsEventFreed(string key)
+    {
+        GC.Collect();
+        _store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
+        return _events.Find(new(slot.Newest, null)) is null;
+    }
+
     [MethodImpl(MethodImplOptions.NoInlining)]
     private WeakReference<KeyVersion> PutAndForget(string key, int sizeBytes)
     {
@@ -312,17 +370,18 @@ public sealed class WatchStreamTests : IDisposable
         private TaskCompletionSource<FlushResult>? _reading;
         private int _flushes;
 
+        /// <summary>The events that were written after their response's head.</summary>
+        public ArrayBufferWriter<byte> Written { get; } = new();
+
         public bool IsSlow { get; set; }
 
         public int Flushes => Volatile.Read(ref _flushes);
 
         public void Read() => Interlocked.Exchange(ref _reading, null)!.SetResult(default);
 
-        public override void Advance(int bytes)
-        {
-        }
+        public override void Advance(int bytes) => Written.Advance(bytes);
 
-        public override Memory<byte> GetMemory(int sizeHint = 0) => new byte[Math.Max(sizeHint, 64 << 10)];
+        public override Memory<byte> GetMemory(int sizeHint = 0) => Written.GetMemory(sizeHint);
 
         public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 

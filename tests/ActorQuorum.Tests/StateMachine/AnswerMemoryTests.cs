@@ -59,7 +59,7 @@ public sealed class AnswerMemoryTests
     public void A_query_without_memory_for_its_answer_is_refused()
     {
         var query = Command.Encode(CommandKind.Range, new RangeRequest { Key = Bytes("a"), RangeEnd = Bytes("b") });
-        _store.View.Query(query).Error.ShouldBe(Refusal.NoMemory.Error);
+        _store.View.Query(query).Error!.ShouldContain("but this member has memory for 300000; ask for less");
         _memory.TryTake(250_000).ShouldBeTrue();
         var one = Command.Encode(CommandKind.Range, new RangeRequest { Key = Bytes("a0") });
         _store.View.Query(one).Error.ShouldBe(Refusal.NoMemory.Error);
@@ -71,9 +71,9 @@ public sealed class AnswerMemoryTests
     [Fact]
     public void The_parts_of_an_answer_count_against_the_budget_until_the_answer_is_complete()
     {
+        // The two parts and the combined answer need four times the size of a value.
         var query = Command.Encode(CommandKind.Txn, Do(Get("a0"), Get("a1")));
-        _store.View.Query(query).Error.ShouldBe(
-            Refusal.NoMemory.Error, "the two parts plus the combined answer need four times the value size");
+        _store.View.Query(query).Error!.ShouldContain("but this member has memory for 150000");
         _store.Apply(1, query).Error.ShouldBe(Refusal.AnswerLost.Error);
         _store.View.Query(Command.Encode(CommandKind.Txn, Do(Get("a0")))).Payload.Length.ShouldBeGreaterThan(ValueBytes);
         _memory.TakenBytes.ShouldBe(0);

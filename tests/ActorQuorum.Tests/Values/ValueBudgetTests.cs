@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
+using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
@@ -63,6 +64,20 @@ public sealed class ValueBudgetTests
         var first = await store.WatchAsync(StoreRange.All, revision).FirstAsync().AsTask().InTime();
 
         first.Changes.Sum(change => change.Previous!.Value.Length).ShouldBe(1_500_100);
+    }
+
+    [Fact]
+    public async Task A_watch_whose_revision_can_never_be_loaded_says_so()
+    {
+        var rig = new ValueRig();
+        rig.Fill(keys: 20);
+        rig.Store.Watches.MaxLoadedBytes = 999;
+
+        var changes = StoreWatch.ReadAsync(rig.Store.Watches, StoreRange.All.Interval, from: 2, now: 0, CancellationToken.None);
+
+        var refused = await Should.ThrowAsync<QuorumException>(() => changes.FirstAsync().AsTask().InTime());
+        refused.Error.ShouldBe(QuorumError.TooLarge);
+        refused.Message.ShouldStartWith("the changes of revision 2 have 1000 bytes of values, but this member has memory for 999");
     }
 
     [Fact]

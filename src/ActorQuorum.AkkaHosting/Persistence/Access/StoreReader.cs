@@ -94,7 +94,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         {
             return await changes.MoveNextAsync().ConfigureAwait(false);
         }
-        catch (CompactedException)
+        catch (Exception e) when (e is CompactedException or QuorumException { Error: QuorumError.TooLarge })
         {
             return false;
         }

@@ -37,6 +37,7 @@ internal sealed class NodeActor : TurnActor
             new MemberLinks(duty), new LevelRollout(duty), space, new ProcessorRollout(duty), leases, new AutoCompaction(duty),
             new StateChecks(duty), new MemberSurveys(duty), new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
+            new HeapWatch(duty, context.Lifetime, pending.Memory),
         ];
         _router = new(context, node, pending, _duties, leases);
     }

@@ -15,7 +15,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
     private const string NoReason = "the leader gave no reason";
 
-    private readonly RequestOutbox _outbox = new(node.Peers, node.Memory);
+    private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory);
     private readonly NodeSession _session = new(node, pending);
     private readonly PendingGrowth _growth = new(node.View, node.Options.Log.GetOvershootBytes());
     private readonly List<Request> _reads = [];
@@ -42,8 +42,8 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         else
         {
             request.Processor = processor;
-            pending.Add(request, context.Now);
-            Route(request);
+            if (pending.TryAdd(request, context.Now)) Route(request);
+            else request.ReplyTo.Fail(QuorumError.Overloaded, $"overloaded: {node.Name} has no memory for large requests now; retry later");
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed class ValueCache
 
     public ValueCache(long sizeBytes) => (_sizeBytes, _blockBytes) = (sizeBytes, (int)Math.Min(sizeBytes / MinBlocks, MaxBlockBytes));
 
-    private long UsedBytes => ((long)_blockBytes * _blocks.Count) + ((long)EntryBytes * _places.Count);
+    public long UsedBytes => ((long)_blockBytes * _blocks.Count) + ((long)EntryBytes * _places.Count);
 
     private bool IsFull => UsedBytes + _blockBytes > _sizeBytes;
 

@@ -106,6 +106,8 @@ internal sealed class NodeInstruments : IDisposable
             "actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.",
             () => View.State.SizeBytes);
         Gauge("actorquorum.state.quota", "By", "Memory of the key-value store at which puts are refused.", () => View.State.QuotaBytes);
+        Gauge("actorquorum.memory.used", "By", "Memory of all stores and clients in this process.", () => HeapAccount.Process.UsedBytes);
+        Gauge("actorquorum.memory.limit", "By", "Memory that they can use together.", () => HeapAccount.Process.LimitBytes);
         Gauge("actorquorum.store.size", "By", "Size of the whole store: its memory and its values on disk.", () => View.State.StoreBytes);
         Gauge(
             "actorquorum.store.capacity", "By", "Size at which the store reaches a quota if it keeps its mix of keys and values.",

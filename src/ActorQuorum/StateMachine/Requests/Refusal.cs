@@ -87,8 +87,8 @@ internal sealed record Refusal(int Code, string Error)
     /// <summary>The request needs a damaged value, and had no effect.</summary>
     public static Refusal ValueLost { get; } = new(
         DataLoss,
-        "actorquorum: a value on this member's disk is damaged, and no other member has supplied it; the member's log names the key. "
-        + "Overwrite or delete that key and compact, or restore a backup");
+        "actorquorum: a value on this member's disk is damaged, and no other member has supplied it; `aq give-up` lists the lost "
+        + "keys. Give them up, or restore a backup");
 
     public static Refusal TooManyIdempotencyKeys { get; } = new(ResourceExhausted, EtcdErrors.TooManyKeys);
 
@@ -97,6 +97,14 @@ internal sealed record Refusal(int Code, string Error)
 
     public static Refusal UnknownCommand { get; } =
         new(NotImplemented, "actorquorum: this version does not support this kind of command");
+
+    /// <summary>Returns why there was no memory for the answer to a query. The error is final if the answer can never fit.</summary>
+    /// <param name="sizeBytes">The size of the answer.</param>
+    /// <param name="maxBytes">The size of the largest answer of this kind that the budget can hold.</param>
+    public static Refusal NoMemoryFor(long sizeBytes, long maxBytes) => sizeBytes <= maxBytes ? NoMemory : new(
+        InvalidArgument,
+        $"actorquorum: the answer has {sizeBytes} bytes, but this member has memory for {maxBytes}; "
+        + "ask for less with limit or keys_only, or raise limits.client-memory and the memory of the process");
 
     public CommandResult At(long revision) => new(Code, Error, revision, default);
 }

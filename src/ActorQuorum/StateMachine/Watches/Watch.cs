@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Watches;
@@ -57,9 +58,10 @@ internal sealed class Watch : IDisposable
 
     /// <summary>
     /// Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones. A revision is never split,
-    /// so the result can exceed <paramref name="maxChanges"/> and <paramref name="maxBytes"/>.
+    /// so the result can exceed <paramref name="maxChanges"/> and <paramref name="maxBytes"/>. The list does not grow beyond
+    /// <paramref name="maxListed"/>, which must exceed <paramref name="maxChanges"/>. Use <see cref="ReadRevision"/> if it is full.
     /// </summary>
-    public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes)
+    public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed = int.MaxValue)
     {
         if (_hub.IsStopped || Group is null) return WatchState.Closed;
         if (_wasCompacted) return WatchState.Compacted;
@@ -85,7 +87,7 @@ internal sealed class Watch : IDisposable
             }
 
             versions++;
-            if (!Options.Includes(version)) continue;
+            if (changes.Count == maxListed || !Options.Includes(version)) continue;
             changes.Add(version);
             sizeBytes += version.Key.Length + version.ValueLength;
         }
@@ -101,23 +103,21 @@ internal sealed class Watch : IDisposable
         return state;
     }
 
+    /// <summary>Enumerates the changes of one revision without collecting them.</summary>
+    /// <exception cref="ValueUnavailableException">The revision has been compacted, so changes may be missing.</exception>
+    public IEnumerable<KeyVersion> ReadRevision(long revision)
+    {
+        var history = _hub.Source.History;
+        var reader = history.ReadFrom(revision);
+        while (reader.MoveNext() && reader.Current.ModRevision == revision)
+            if (Options.Includes(reader.Current))
+                yield return reader.Current;
+        if (history.Oldest > revision)
+            throw new ValueUnavailableException(ValueProblem.Gone, null, $"Revision {revision} has been compacted.");
+    }
+
     /// <summary>Returns the version before a change, or null if the key did not exist or the version was compacted.</summary>
     public KeyVersion? GetPrevious(KeyVersion change) => change.ModRevision > _hub.Source.History.Oldest ? change.Previous : null;
-
-    /// <summary>Refuses to load more values from the disk than fit in memory. One revision can delete the whole store.</summary>
-    /// <exception cref="QuorumException">The values are too large.</exception>
-    public void ThrowIfTooLarge(IEnumerable<KeyVersion> changes, bool withPrevious)
-    {
-        var sizeBytes = 0L;
-        foreach (var change in changes) sizeBytes += GetDiskSize(change) + (withPrevious ? GetDiskSize(GetPrevious(change)) : 0);
-        if (sizeBytes <= _hub.MaxLoadedBytes) return;
-        throw new QuorumException(
-            QuorumError.TooLarge,
-            $"the events of one revision have {sizeBytes} bytes of values, but this member has memory for {_hub.MaxLoadedBytes}; "
-            + "read the keys again and watch from there, or watch with fragments or without previous values");
-
-        static long GetDiskSize(KeyVersion? version) => version?.Reference?.Length ?? 0;
-    }
 
     /// <summary>
     /// Registers for the next change. If this method returns true, do not read until <see cref="OnReady"/> is called. If it returns

@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Watches;
@@ -34,8 +35,11 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>Reads the values of changes.</summary>
     public ValueReader Reader { get; set; } = ValueReader.Direct;
 
-    /// <summary>How many bytes of values a watch may load from the disk at once.</summary>
+    /// <summary>How many bytes of values a watch in this process may load from the disk at once.</summary>
     public long MaxLoadedBytes { get; set; } = long.MaxValue;
+
+    /// <summary>The budget for those values while they are loaded.</summary>
+    public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
     public WatchSource Source => _source;
 

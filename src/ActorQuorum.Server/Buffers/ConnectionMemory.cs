@@ -1,0 +1,125 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+using ActorQuorum.Platform;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorQuorum.Server.Buffers;
+
+/// <summary>
+/// Supplies the buffers of one connection's streams, and charges them to the account. Kestrel keeps unread requests and unsent responses
+/// there, even after a call has ended, so only its memory pool sees them all.
+/// </summary>
+/// <param name="account">The account of all connections.</param>
+/// <param name="abort">Closes the connection, and gets the size of its buffers. It is called on the thread pool.</param>
+internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> abort) : MemoryPool<byte>, IMemoryPoolFeature
+{
+    public const int BlockBytes = 4 << 10;
+
+    /// <summary>Blocks are charged in steps of this many. The first step is part of the connection's own cost.</summary>
+    public const int StepBlocks = 4;
+
+    /// <summary>A block counts twice, because it can keep a whole stream in memory.</summary>
+    private const int StepBytes = 2 * StepBlocks * BlockBytes;
+
+    private const long Closed = -1;
+
+    private static readonly ConcurrentQueue<Block> s_free = [];
+    private static readonly long s_maxFree = Math.Clamp(HeapAccount.Process.TotalBytes / 128 / BlockBytes, 256, 8192);
+    private static int s_freeCount;
+
+    private int _blocks;
+    private long _chargedBytes;
+    private long _progressAt;
+
+    public override int MaxBufferSize => BlockBytes;
+
+    public long ChargedBytes => Math.Max(0, Volatile.Read(ref _chargedBytes));
+
+    /// <summary>Whether the connection holds buffers, and has not given one back for a while.</summary>
+    public bool IsStalled => ChargedBytes > 0 && account.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= ClientWaits.Grace;
+
+    MemoryPool<byte> IMemoryPoolFeature.MemoryPool => this;
+
+    /// <summary>Exempts buffers that a call has reserved elsewhere, until the result is disposed.</summary>
+    /// <returns>Null if the connection belongs to the application's own Kestrel.</returns>
+    public static IDisposable? Exempt(HttpContext call, long sizeBytes) =>
+        call.Features.Get<IMemoryPoolFeature>() is ConnectionMemory memory ? new Exemption(memory, (int)(sizeBytes / BlockBytes)) : null;
+
+    public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
+    {
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(minBufferSize, BlockBytes);
+        Count(1);
+        if (s_free.TryDequeue(out var block)) Interlocked.Decrement(ref s_freeCount);
+        else block = new();
+        block.Owner = this;
+        return block;
+    }
+
+    /// <summary>Closes the connection, and gives its memory to the others.</summary>
+    public void Evict()
+    {
+        var chargedBytes = Release();
+        if (chargedBytes != Closed) ThreadPool.UnsafeQueueUserWorkItem(abort, chargedBytes, preferLocal: false);
+    }
+
+    protected override void Dispose(bool disposing) => Release();
+
+    private long Release()
+    {
+        var chargedBytes = Interlocked.Exchange(ref _chargedBytes, Closed);
+        if (chargedBytes != Closed) account.Remove(this, chargedBytes);
+        return chargedBytes;
+    }
+
+    private void Count(int addedBlocks)
+    {
+        Interlocked.Add(ref _blocks, addedBlocks);
+        if (addedBlocks < 0 && ChargedBytes > 0) Volatile.Write(ref _progressAt, account.Time.GetTimestamp());
+        while (Volatile.Read(ref _chargedBytes) is not Closed and var charged)
+        {
+            var needed = (long)Math.Max(0, Volatile.Read(ref _blocks) - 1) / StepBlocks * StepBytes;
+            if (needed == charged) return;
+            if (charged == 0) Volatile.Write(ref _progressAt, account.Time.GetTimestamp());
+            if (needed > charged && !account.TryTake(needed - charged))
+            {
+                Evict();
+                return;
+            }
+
+            var isUpdated = Interlocked.CompareExchange(ref _chargedBytes, needed, charged) == charged;
+            if (isUpdated == needed < charged) account.Budget.Return(Math.Abs(needed - charged));
+        }
+    }
+
+    private sealed class Exemption : IDisposable
+    {
+        private readonly ConnectionMemory _memory;
+        private int _blocks;
+
+        public Exemption(ConnectionMemory memory, int blocks)
+        {
+            (_memory, _blocks) = (memory, blocks);
+            memory.Count(-blocks);
+        }
+
+        public void Dispose() => _memory.Count(Interlocked.Exchange(ref _blocks, 0));
+    }
+
+    private sealed class Block : IMemoryOwner<byte>
+    {
+        public ConnectionMemory? Owner { get; set; }
+
+        public Memory<byte> Memory { get; } = new byte[BlockBytes];
+
+        public void Dispose()
+        {
+            if (Owner is not { } owner) return;
+            Owner = null;
+            owner.Count(-1);
+            if (Volatile.Read(ref s_freeCount) >= s_maxFree) return;
+            Interlocked.Increment(ref s_freeCount);
+            s_free.Enqueue(this);
+        }
+    }
+}

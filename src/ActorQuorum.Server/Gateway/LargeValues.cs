@@ -1,0 +1,65 @@
+using System.Buffers;
+using System.Collections;
+using System.Text;
+using System.Text.Json;
+using Google.Protobuf;
+using Google.Protobuf.Reflection;
+
+namespace ActorQuorum.Server.Gateway;
+
+/// <summary>
+/// Decodes the large values of a JSON request directly, and puts markers in their place. protobuf's parser would make three copies of
+/// each as UTF-16, which is eight times its size.
+/// </summary>
+internal sealed class LargeValues
+{
+    public const int MinBytes = 16 << 10;
+
+    private readonly Dictionary<ByteString, ByteString> _values = [];
+
+    /// <summary>Returns the text with markers. What cannot be decoded here stays, so that the parser reports it.</summary>
+    public ReadOnlySpan<byte> Extract(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json);
+        var (rest, copied) = (new ArrayBufferWriter<byte>(), 0);
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals("value"u8) || !reader.Read()) continue;
+                if (reader is not { TokenType: JsonTokenType.String, ValueSpan.Length: >= MinBytes }) continue;
+                if (!reader.TryGetBytesFromBase64(out var value)) continue;
+                var marker = ByteString.CopyFrom(Guid.NewGuid().ToByteArray());
+                _values.Add(marker, UnsafeByteOperations.UnsafeWrap(value));
+                rest.Write(json[copied..(int)reader.TokenStartIndex]);
+                Encoding.ASCII.GetBytes($"\"{marker.ToBase64()}\"", rest);
+                copied = (int)reader.BytesConsumed;
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The parser finds the same fault.
+        }
+
+        if (copied == 0) return json;
+        rest.Write(json[copied..]);
+        return rest.WrittenSpan;
+    }
+
+    /// <summary>Replaces the markers in the parsed message.</summary>
+    public void Restore(IMessage message)
+    {
+        if (_values.Count == 0) return;
+        foreach (var field in message.Descriptor.Fields.InDeclarationOrder())
+        {
+            switch (field.Accessor.GetValue(message))
+            {
+                case ByteString marker when _values.Remove(marker, out var value): field.Accessor.SetValue(message, value); break;
+                case IMessage inner: Restore(inner); break;
+                case IList items when field.FieldType == FieldType.Message:
+                    foreach (IMessage item in items) Restore(item);
+                    break;
+            }
+        }
+    }
+}

@@ -1,0 +1,197 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Requests;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Watches;
+
+/// <summary>
+/// Sends the events of one stream. It computes the size of a response first, and then loads and writes a piece at a time: a few small
+/// events, or one large one. A response of any size therefore needs little memory, and a waiting stream needs none for its events.
+/// </summary>
+internal sealed class EventSender(
+    WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time,
+    CancellationToken cancellationToken)
+{
+    // What the field names add to an event in JSON, at most.
+    private const int JsonEventBytes = 256;
+    private const int MaxRetainedEvents = 64;
+    private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
+
+    private readonly List<WatchEvent> _piece = [];
+
+    /// <summary>The encoded events of the piece. Null while they are not loaded.</summary>
+    private List<byte[]>? _fields;
+    private bool _hasBegun;
+
+    /// <summary>Sends events as one response, or as fragments. It enumerates them more than once.</summary>
+    /// <returns>False if nothing was sent, because memory is short or the events were compacted. Wait, and read them again.</returns>
+    /// <exception cref="QuorumException">A response would be too large.</exception>
+    public async ValueTask<bool> SendAsync(StreamWatch watch, AnswerHeader header, IEnumerable<WatchEvent> events)
+    {
+        _hasBegun = false;
+        try
+        {
+            if (encoder.Suspects is { } suspects && !await TryCheckAsync(events, suspects)) return false;
+            using var sizing = events.GetEnumerator();
+            using var writing = events.GetEnumerator();
+            for (var hasMore = sizing.MoveNext() && writing.MoveNext(); hasMore;)
+            {
+                var (count, sizeBytes) = (0, 0L);
+                do (count, sizeBytes, hasMore) = (count + 1, sizeBytes + sizing.Current.SizeBytes, sizing.MoveNext());
+                while (hasMore && !(watch.WantsFragments && sizeBytes + sizing.Current.SizeBytes > options.FragmentBytes));
+                ThrowIfTooLarge(sizeBytes);
+                var answer = new WatchAnswer(header, watch.Id) { IsFragment = hasMore, LaterBytes = (int)sizeBytes };
+                if (!await TrySendAsync(answer, writing, count)) return false;
+            }
+
+            return true;
+        }
+        catch (ValueUnavailableException failure) when (!_hasBegun)
+        {
+            return failure.Problem == ValueProblem.Gone ? false : throw new RpcException(new(StatusCode.DataLoss, Refusal.ValueLost.Error));
+        }
+        catch (Exception failure) when (_hasBegun && failure is ValueUnavailableException or QuorumException)
+        {
+            // No status can follow a part of a message. The client resumes its watch, and then learns the cause.
+            if (failure is ValueUnavailableException { Problem: ValueProblem.Damaged })
+                encoder.Suspects = _piece.Select(item => item.Change).ToHashSet();
+            throw new StalledClientException($"the rest of its events cannot be read: {failure.Message}");
+        }
+        finally
+        {
+            _fields = null;
+            _piece.Clear();
+            if (_piece.Capacity > MaxRetainedEvents) _piece.Capacity = 0;
+        }
+    }
+
+    public async ValueTask WaitForMemoryAsync()
+    {
+        await output.FlushAsync();
+        await Task.Delay(s_memoryRetryDelay, time, cancellationToken);
+    }
+
+    private static ValueUnavailableException Compacted() => new(ValueProblem.Gone, null, "They have been compacted.");
+
+    private void ThrowIfTooLarge(long sizeBytes)
+    {
+        if (sizeBytes <= options.MaxResponseBytes) return;
+        throw new QuorumException(
+            QuorumError.TooLarge,
+            $"the events of one revision have {sizeBytes} bytes, but a response can have only {options.MaxResponseBytes}; "
+            + "watch with fragments or without prev_kv, or read the keys again and watch from there");
+    }
+
+    private async ValueTask<bool> TryCheckAsync(IEnumerable<WatchEvent> events, IReadOnlySet<KeyVersion> suspects)
+    {
+        foreach (var item in events.Where(item => suspects.Contains(item.Change)))
+        {
+            _piece.Clear();
+            _piece.Add(item);
+            if (!await TryLoadAsync()) return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Sends one response, whose <paramref name="count"/> events begin with the current one.</summary>
+    private async ValueTask<bool> TrySendAsync(WatchAnswer answer, IEnumerator<WatchEvent> events, int count)
+    {
+        for (var restBytes = answer.LaterBytes; count > 0;)
+        {
+            var (isFirst, sizeBytes) = (restBytes == answer.LaterBytes, TakePiece(events, count));
+            (count, restBytes) = (count - _piece.Count, restBytes - sizeBytes);
+
+            // A compaction since the size was computed has removed previous versions.
+            if (count == 0 && restBytes != 0) throw Compacted();
+            while (!await TryLoadAsync())
+            {
+                if (!_hasBegun) return false;
+                await WaitForMemoryAsync();
+            }
+
+            _hasBegun = true;
+            var isWhole = isFirst && count == 0 && sizeBytes <= output.PieceBytes && output.Gateway is null;
+            if (isFirst) await output.WriteAsync(isWhole ? answer with { Events = _fields!, LaterBytes = 0 } : answer);
+            if (sizeBytes > output.PieceBytes) await WriteLargeAsync(sizeBytes);
+            else if (!isWhole) _fields!.ForEach(field => output.Write(field));
+            _fields = null;
+            if (count == 0) output.End();
+            if (output.IsFull) await output.FlushAsync();
+        }
+
+        return true;
+    }
+
+    /// <summary>Moves the next events to the piece, and returns their size.</summary>
+    private int TakePiece(IEnumerator<WatchEvent> events, int count)
+    {
+        var (sizeBytes, extraBytes) = (0, output.Gateway is null ? 0 : JsonEventBytes);
+        _piece.Clear();
+        do
+        {
+            _piece.Add(events.Current);
+            sizeBytes += events.Current.SizeBytes;
+            if (!events.MoveNext() && _piece.Count < count) throw Compacted();
+        }
+        while (_piece.Count < count && sizeBytes + events.Current.SizeBytes + (_piece.Count * extraBytes) <= output.PieceBytes);
+        return sizeBytes;
+    }
+
+    /// <summary>Writes one large event. Without spare memory, it lets go of the bytes whenever it waits for the client.</summary>
+    private async ValueTask WriteLargeAsync(int sizeBytes)
+    {
+        var isKept = false;
+        try
+        {
+            for (var offset = 0; (offset = output.WritePiece(_fields![0], offset)) < sizeBytes;)
+            {
+                isKept = isKept || options.SpareMemory.TryTakeSpare(sizeBytes);
+                if (!isKept) _fields = null;
+                await output.FlushAsync();
+                while (_fields is null && !await TryLoadAsync()) await WaitForMemoryAsync();
+            }
+        }
+        finally
+        {
+            if (isKept) options.SpareMemory.Return(sizeBytes);
+        }
+    }
+
+    /// <summary>Encodes the piece. Returns false if there is no memory for it now.</summary>
+    private async ValueTask<bool> TryLoadAsync()
+    {
+        var (memory, takenBytes) = (options.EventMemory, 0L);
+        if (_piece is [{ SizeBytes: > MemoryBudget.SmallBytes } large])
+        {
+            if ((_fields = encoder.Find(large) is { } shared ? [shared] : null) is not null) return true;
+
+            // Events cannot be dropped, so cap the reservation at a size that the budget can grant.
+            takenBytes = Math.Min(large.SizeBytes, memory.LimitBytes / 4);
+            if (!memory.TryTakeRequest(takenBytes)) return false;
+            memory.RecordArrays(large.SizeBytes, count: 1);
+        }
+
+        try
+        {
+            // The reading thread gets a copy, because it can outlive a cancelled call.
+            _fields = await reader.RunAsync((encoder, events: _piece.ToArray()), static piece => Encode(piece), cancellationToken);
+            return true;
+        }
+        finally
+        {
+            if (takenBytes > 0) memory.Return(takenBytes);
+        }
+    }
+
+    private static List<byte[]> Encode((EventEncoder Encoder, WatchEvent[] Events) piece)
+    {
+        var fields = new List<byte[]>(piece.Events.Length);
+        foreach (var item in piece.Events) fields.Add(piece.Encoder.Encode(item));
+        return fields;
+    }
+}

@@ -1,0 +1,73 @@
+namespace ActorQuorum.Platform;
+
+/// <summary>
+/// The reservations that are waiting for a client to read or send. When a budget is exhausted, it takes the memory of clients that have
+/// stalled, so that they cannot starve the others.
+/// </summary>
+internal sealed class ClientWaits
+{
+    /// <summary>How long a client may pause before it counts as stalled.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(500);
+
+    private readonly Lock _gate = new();
+    private readonly HashSet<Wait> _waits = [];
+
+    public Wait Begin(MemoryReservation memory, TimeProvider time)
+    {
+        var wait = new Wait(this, memory, time);
+        lock (_gate) _waits.Add(wait);
+        return wait;
+    }
+
+    /// <summary>Whether a large part of a budget is waiting for clients, and may therefore be free soon.</summary>
+    public bool HasLarge(MemoryBudget budget)
+    {
+        lock (_gate) return _waits.Any(wait => wait.Memory.SizeBytes > MemoryBudget.SmallBytes && wait.Memory.Budget.IsPartOf(budget));
+    }
+
+    /// <summary>Returns memory of stalled clients to a budget, the largest first. Ends no call unless that frees enough.</summary>
+    public bool TryReclaim(MemoryBudget budget, long sizeBytes)
+    {
+        lock (_gate)
+        {
+            if (_waits.Count == 0) return false;
+            var stalled = _waits.Where(wait => wait.IsStalled && wait.Memory.Budget.IsPartOf(budget)).ToList();
+            if (stalled.Sum(wait => wait.Memory.SizeBytes) < sizeBytes) return false;
+            foreach (var wait in stalled.OrderByDescending(wait => wait.Memory.SizeBytes).TakeWhile(_ => sizeBytes > 0))
+            {
+                sizeBytes -= wait.Memory.SizeBytes;
+                _waits.Remove(wait);
+                wait.Reclaim();
+            }
+
+            return true;
+        }
+    }
+
+    /// <summary>One wait for a client. Dispose it afterwards, and then check whether the reservation still has its memory.</summary>
+    internal sealed class Wait(ClientWaits waits, MemoryReservation memory, TimeProvider time) : IDisposable
+    {
+        private readonly TaskCompletionSource _reclaimed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        private long _startedAt = time.GetTimestamp();
+
+        public MemoryReservation Memory => memory;
+
+        /// <summary>Completes if the memory was given to others. The owner must then end the call.</summary>
+        public Task Reclaimed => _reclaimed.Task;
+
+        public bool IsStalled => time.GetElapsedTime(Volatile.Read(ref _startedAt)) >= Grace;
+
+        public void ReportProgress() => Volatile.Write(ref _startedAt, time.GetTimestamp());
+
+        public void Reclaim()
+        {
+            memory.Dispose();
+            _reclaimed.SetResult();
+        }
+
+        public void Dispose()
+        {
+            lock (waits._gate) waits._waits.Remove(this);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+namespace ActorQuorum.Platform;
+
+/// <summary>
+/// Divides the heap of a process among all its nodes. A quarter is left for the runtime, the collector and the messages between members.
+/// The stores come first, because committed data cannot be refused. Connections and clients share the rest.
+/// </summary>
+/// <param name="totalBytes">The memory that the process can use.</param>
+internal sealed class HeapAccount(long totalBytes)
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<object, long> _heldByNode = [];
+    private long _heldBytes;
+
+    /// <summary>The GC derives the size from physical memory and any container or heap limit.</summary>
+    public static HeapAccount Process { get; } = new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
+
+    public long TotalBytes => totalBytes;
+
+    public long LimitBytes => totalBytes / 4 * 3;
+
+    public long UsedBytes => Interlocked.Read(ref _heldBytes) + Clients.TakenBytes + Connections.TakenBytes;
+
+    /// <summary>The requests, responses and streams of all nodes.</summary>
+    public MemoryBudget Clients { get; } = new(totalBytes / 4);
+
+    /// <summary>The clients' connections and their buffers.</summary>
+    public MemoryBudget Connections { get; } = new(totalBytes / 4);
+
+    /// <summary>How much of the log may be on its way to one follower. A follower that hangs leaves it in the send queue.</summary>
+    public long AppendWindowBytes => totalBytes / 64;
+
+    /// <summary>How much of the other members' messages may wait for a node's actors.</summary>
+    public long ReceiveQueueBytes => totalBytes / 16;
+
+    /// <summary>How much a connection buffers in each direction.</summary>
+    public int SocketBufferBytes => (int)Math.Clamp(totalBytes >> 17, 16 << 10, 64 << 10);
+
+    /// <summary>Clients and connections each keep this much however large the stores are, so that keys can still be deleted.</summary>
+    private long MinShareBytes => totalBytes / 16;
+
+    /// <summary>Returns the budget for the clients of one node: <c>limits.client-memory</c>, within what all nodes share.</summary>
+    public MemoryBudget CreateBudget(long clientMemoryBytes) => new(clientMemoryBytes, Clients) { Account = this };
+
+    /// <summary>Records the memory of a node's store, cache and log, and adjusts the budgets to what is left.</summary>
+    /// <returns>How many nodes the process has, and how much the others hold.</returns>
+    public (int Nodes, long OthersBytes) Report(object node, long heldBytes)
+    {
+        lock (_gate)
+        {
+            Adjust(heldBytes - _heldByNode.GetValueOrDefault(node));
+            _heldByNode[node] = heldBytes;
+            return (_heldByNode.Count, _heldBytes - heldBytes);
+        }
+    }
+
+    public void Remove(object node)
+    {
+        lock (_gate)
+            if (_heldByNode.Remove(node, out var heldBytes))
+                Adjust(-heldBytes);
+    }
+
+    private void Adjust(long addedBytes)
+    {
+        var freeBytes = LimitBytes - Interlocked.Add(ref _heldBytes, addedBytes);
+        Connections.LimitBytes = Math.Clamp(freeBytes / 2, MinShareBytes, totalBytes / 4);
+        Clients.LimitBytes = Math.Clamp(freeBytes - Connections.TakenBytes, MinShareBytes, totalBytes / 4);
+    }
+}

@@ -1,0 +1,89 @@
+using System.Buffers;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Buffers;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorQuorum.Server.Tests.Listening;
+
+public sealed class ConnectionMemoryTests
+{
+    private const int ConnectionBytes = 40 << 10;
+    private readonly MemoryBudget _budget = new(limitBytes: 1 << 20);
+    private readonly ManualTime _time = new();
+    private readonly ConnectionAccount _account;
+
+    public ConnectionMemoryTests() => _account = new(_budget, ConnectionBytes, _time);
+
+    [Fact]
+    public void Buffers_are_charged_until_they_are_given_back()
+    {
+        var connection = _account.TryOpen(_ => { })!;
+        var blocks = Rent(connection, 44);
+        _budget.TakenBytes.ShouldBe(ConnectionBytes + (2 * 40 * ConnectionMemory.BlockBytes));
+
+        blocks[..40].ForEach(block => block.Dispose());
+        _budget.TakenBytes.ShouldBe(ConnectionBytes);
+
+        connection.Dispose();
+        blocks[40..].ForEach(block => block.Dispose());
+        _budget.TakenBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_stalled_connection_is_closed_before_a_larger_one_that_is_active()
+    {
+        var closed = new TaskCompletionSource<string>();
+        using var stalled = _account.TryOpen(_ => closed.TrySetResult("stalled"))!;
+        using var active = _account.TryOpen(_ => closed.TrySetResult("active"))!;
+        Rent(stalled, 30);
+        _time.Advance(ClientWaits.Grace);
+
+        Rent(active, 100);
+
+        (await closed.Task.InTime()).ShouldBe("stalled");
+        _budget.TakenBytes.ShouldBe(ConnectionBytes + (2 * 96 * ConnectionMemory.BlockBytes));
+    }
+
+    [Fact]
+    public async Task A_connection_that_alone_exhausts_the_account_is_closed()
+    {
+        var closed = new TaskCompletionSource();
+        using var greedy = _account.TryOpen(_ => closed.SetResult())!;
+
+        Rent(greedy, 200);
+
+        await closed.Task.InTime();
+        _budget.TakenBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public void At_the_limit_a_new_connection_replaces_only_one_that_has_stalled()
+    {
+        var open = Enumerable.Range(0, 30).Select(_ => _account.TryOpen(_ => { })).OfType<ConnectionMemory>().ToList();
+        open.Count.ShouldBe(19, "connections may use three quarters");
+        Rent(open[0], 10);
+        _account.TryOpen(_ => { }).ShouldBeNull();
+
+        _time.Advance(ClientWaits.Grace);
+
+        _account.TryOpen(_ => { }).ShouldNotBeNull();
+        _budget.TakenBytes.ShouldBe(19 * ConnectionBytes);
+    }
+
+    [Fact]
+    public void Buffers_that_a_call_has_reserved_are_not_charged_again()
+    {
+        using var connection = _account.TryOpen(_ => { })!;
+        var call = new DefaultHttpContext();
+        call.Features.Set<IMemoryPoolFeature>(connection);
+
+        using var exemption = ConnectionMemory.Exempt(call, 500 * ConnectionMemory.BlockBytes);
+        Rent(connection, 500);
+
+        _budget.TakenBytes.ShouldBe(ConnectionBytes);
+    }
+
+    private static List<IMemoryOwner<byte>> Rent(ConnectionMemory connection, int count) =>
+        [.. Enumerable.Range(0, count).Select(_ => connection.Rent())];
+}

@@ -1,0 +1,124 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.Tests.Actors;
+using ActorQuorum.Tests.Actors.Routing;
+using ActorQuorum.Tests.NodeState;
+
+namespace ActorQuorum.Tests.Duties;
+
+/// <summary>All nodes of a process share one heap.</summary>
+public sealed class HeapAccountTests
+{
+    private const long MiB = 1 << 20;
+    private readonly HeapAccount _account = new(160 * MiB);
+    private readonly NodeLifetime _lifetime = new();
+    private readonly MemoryBudget _pending;
+    private TimeSpan _now;
+
+    public HeapAccountTests() => _pending = _account.Clients.CreateShare(divisor: 1);
+
+    [Fact]
+    public async Task A_node_that_fails_leaves_nothing_in_the_account()
+    {
+        var node = CreateNode();
+        node.View.LogSizeBytes = MiB;
+        CreateWatch(node).Tick();
+        _pending.TryTake(MiB).ShouldBeTrue();
+        _account.UsedBytes.ShouldBeGreaterThanOrEqualTo(2 * MiB);
+
+        _lifetime.Fail(new IOException("the disk is gone"));
+
+        await Eventually.ShouldBeAsync(() => _account.UsedBytes == 0, "the memory is returned");
+    }
+
+    [Fact]
+    public void The_clients_of_two_nodes_share_a_quarter_of_the_heap()
+    {
+        var (first, second) = (_account.CreateBudget(1024 * MiB), _account.CreateBudget(1024 * MiB));
+        first.TryTake(30 * MiB).ShouldBeTrue();
+        second.TryTake(MiB).ShouldBeFalse();
+        second.TryTakeRequest(5 * MiB).ShouldBeTrue("unread answers leave room for puts");
+        second.TryTakeRequest(MiB).ShouldBeFalse();
+        second.TryTake(MemoryBudget.CallBytes).ShouldBeTrue("large requests leave room for small ones");
+    }
+
+    [Theory]
+    [InlineData(20, 40)]
+    [InlineData(50, 20)]
+    [InlineData(70, 10)]
+    public void Large_stores_leave_less_for_clients_but_never_nothing(long storeMiB, long clientMiB)
+    {
+        var budget = _account.CreateBudget(1024 * MiB);
+        var streams = budget.CreateShare(divisor: 2);
+        _account.Report("n1", storeMiB * MiB);
+        _account.Report("n2", storeMiB * MiB).ShouldBe((2, storeMiB * MiB));
+        (budget.LimitBytes, streams.LimitBytes).ShouldBe((clientMiB * MiB, clientMiB * MiB / 2));
+
+        _account.Remove("n2");
+        budget.LimitBytes.ShouldBe(40 * MiB);
+    }
+
+    [Fact]
+    public void The_default_quota_is_shared_with_the_other_nodes_and_a_configured_one_is_not()
+    {
+        var (shared, configured) = (CreateNode(), CreateNode(new() { QuotaBytes = 5 * MiB }));
+        var quotaBytes = shared.Options.Log.GetQuotaBytes(shared.Options.Storage);
+        _account.Report("other", 10 * MiB);
+
+        CreateWatch(shared).Tick();
+        CreateWatch(configured).Tick();
+
+        (shared.Store.QuotaBytes, configured.Store.QuotaBytes).ShouldBe((quotaBytes - (10 * MiB), long.MaxValue));
+        HeapWatch.ShareQuota(quotaBytes: 600, nodes: 3, othersBytes: 700).ShouldBe(100);
+    }
+
+    [Fact]
+    public void Memory_that_stays_nearly_full_is_a_problem_until_it_is_free_again()
+    {
+        var node = CreateNode();
+        var watch = CreateWatch(node);
+        node.Memory.TryTake(29 * MiB).ShouldBeTrue();
+        watch.Tick();
+        node.View.Problems.All.ShouldBeEmpty("a burst is no problem");
+
+        _now += HeapWatch.SettleTime;
+        watch.Tick();
+        node.View.Problems.Find(ProblemKind.MemoryNearlyFull)!.Description.ShouldEndWith("requests and responses use 29 of 40 MiB.");
+
+        node.Memory.Return(29 * MiB);
+        watch.Tick();
+        _now += HeapWatch.SettleTime;
+        watch.Tick();
+        node.View.Problems.All.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_large_request_is_charged_while_it_is_pending()
+    {
+        var node = CreateNode();
+        var pending = new PendingRequests(node);
+        var requests = Enumerable.Range(0, 36).Select(_ => Create(NodeRig.Put(MiB))).ToList();
+
+        requests.Count(request => pending.TryAdd(request, _now)).ShouldBe(17);
+        pending.TryAdd(Create(NodeRig.Put(100)), _now).ShouldBeTrue();
+
+        requests.ForEach(request => pending.Remove(request));
+        _account.UsedBytes.ShouldBe(0);
+
+        static Request Create(ReadOnlyMemory<byte> put) =>
+            new(RequestKind.Command, Consistency.Linearizable, put, TimeSpan.FromSeconds(7), new RecordedReply());
+    }
+
+    private HeapWatch CreateWatch(NodeSetup node) => new(new DutyContext(node, () => _now, _ => { }), _lifetime, _pending);
+
+    private NodeSetup CreateNode(StorageOptions? storage = null) => TestSetup.Create(
+        new RecordedPeers(), TestSetup.Options with { Log = storage ?? new() }, new KeyValueStore(),
+        memory: _account.CreateBudget(1024 * MiB));
+}
