@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.TestKit.Cluster;
@@ -51,7 +52,9 @@ internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) :
     private void Send(Write write)
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
-        if (_isStopped || !node.IsRunning) return;
+
+        // At lower levels, a late copy of a repeated write is applied if it arrives after its key has expired.
+        if (_isStopped || !node.IsRunning || node.Level < FeatureLevel.KeyedRepeats) return;
         var value = random.Below(Attempts) == 0 ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StoredText.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
         var knownUntil = write.BeganAt + (node.Actors!.Setup.Options.Limits.IdempotencyKeyTime * CertainShare);

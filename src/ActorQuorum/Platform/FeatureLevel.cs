@@ -23,6 +23,9 @@ internal static class FeatureLevel
     /// <summary>The first level at which an operator can give up lost values.</summary>
     public const int LostValues = 6;
 
+    /// <summary>The first level at which a session remembers a result that came from an idempotency key.</summary>
+    public const int KeyedRepeats = 6;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 6;
 

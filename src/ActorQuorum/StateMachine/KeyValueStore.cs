@@ -168,7 +168,11 @@ internal sealed partial class KeyValueStore
 
         if (envelope.IsEmpty) return Execute(index, kind, request, caller);
         var (attempt, stranger) = (WriteAttempt.Create(envelope, caller, kind, request), AccessRules.CheckUser(_auth, caller));
-        if (_writes.Find(attempt, isAuthenticated: stranger is null) is { } earlier) return earlier;
+        if (_writes.Find(attempt, isAuthenticated: stranger is null) is { } earlier)
+        {
+            if (_level >= FeatureLevel.KeyedRepeats && _writes.AddRepeat(attempt, index, earlier)) _view = null;
+            return earlier;
+        }
 
         // These two errors are not remembered: the sender logs in, or opens a new session, and tries again.
         if ((_writes.Check(attempt, index) ?? stranger) is { } refusal) return refusal.At(_revision);

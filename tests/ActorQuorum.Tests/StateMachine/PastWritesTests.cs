@@ -138,6 +138,21 @@ public sealed class PastWritesTests
         Apply(Keyed(Put("b"), "key")).Revision.ShouldBe(3);
     }
 
+    [Theory]
+    [InlineData(FeatureLevel.KeyedRepeats - 1, 3)]
+    [InlineData(FeatureLevel.KeyedRepeats, 2)]
+    public void A_late_copy_of_a_repeated_write_has_no_effect_after_its_key_has_expired_if_the_level_allows(int level, long revision)
+    {
+        _store = new();
+        _store.RaiseLevel(1, level);
+        var repeated = Numbered(Keyed(Put("a"), "key"), 1);
+        Apply(Keyed(Put("a"), "key"));
+        Apply(repeated);
+        Apply(PastWrites.EncodeForget(sessionsUpTo: 0, keysUpTo: _index));
+
+        (Apply(repeated).Revision, _store.Revision).ShouldBe((revision, revision));
+    }
+
     [Fact]
     public void A_full_table_refuses_new_keys_and_keeps_the_old_ones()
     {

@@ -80,6 +80,18 @@ internal sealed class PastWrites
         }
     }
 
+    /// <summary>
+    /// Remembers in the session what a key has answered. Otherwise a late copy of this attempt would be applied once the key has expired.
+    /// Returns false if the session needs no change.
+    /// </summary>
+    public bool AddRepeat(in WriteAttempt attempt, long index, CommandResult result)
+    {
+        if (attempt.Number is not { } number || Sessions.Find(number, attempt.Owner) is not null) return false;
+        if (Check(attempt, index) is not null) return false;
+        Add(attempt with { Keyed = null }, index, result);
+        return true;
+    }
+
     public Refusal? Forget(ReadOnlySpan<byte> request, long index)
     {
         if (request.Length != 2 * sizeof(long)) return Refusal.MalformedMessage;
