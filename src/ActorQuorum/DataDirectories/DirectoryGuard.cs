@@ -86,7 +86,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         return new(
             $"{text} It acknowledges no more writes. Find out what changed {directory.Root} or its volume. "
             + "If you still have the files, put them back and start the node. Otherwise move the directory away, and "
-            + (isAlone ? "restore a backup with `aq snapshot restore`." : "start the node. It gets the data from the other members."),
+            + (isAlone ? "restore a backup with `aq snapshot restore`."
+                : $"start the node{(_joined is null ? "" : " with --join")}. It gets the data from the other members."),
             loss);
     }
 

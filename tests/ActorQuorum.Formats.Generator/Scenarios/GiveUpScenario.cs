@@ -22,6 +22,7 @@ internal static class GiveUpScenario
 
         await workspace.RunAsync("recover", "-c", "n1.conf", "--yes", "--give-up", "large/lost");
         await workspace.StartAsync(1);
+        node = workspace[1];
         await Workload.PutAsync(node, "large/later", new string('c', 300));
         var expected = await Transcript.RecordAsync(node, ["cluster", "history"]);
         await workspace.StopAsync(1);

@@ -2,6 +2,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Cluster;
 
@@ -33,6 +34,23 @@ public sealed class DamagedStateTests
         }
 
         _cluster.RunFor(5 * s_interval);
+        _cluster.Coverage.Repairs.ShouldBe(1);
+    }
+
+    [Fact]
+    public void Restarts_of_the_leaders_do_not_postpone_the_check()
+    {
+        Fill();
+        var damaged = _cluster.Nodes.First(node => node != _cluster.Leader);
+        _cluster.FlipBit(damaged, "k7");
+
+        for (var round = 0; round < 12 && _cluster.Coverage.Repairs == 0; round++)
+        {
+            foreach (var node in _cluster.Nodes.Where(node => node != damaged)) _cluster.Crash(node, CrashMode.ProcessOnly);
+            foreach (var node in _cluster.Nodes.Where(node => node != damaged)) _cluster.Restart(node);
+            _cluster.RunFor(s_interval / 4);
+        }
+
         _cluster.Coverage.Repairs.ShouldBe(1);
     }
 

@@ -62,7 +62,7 @@ public sealed class GiveUpTests
     }
 
     [Fact]
-    public async Task A_member_that_has_applied_the_refused_write_replaces_its_state()
+    public async Task An_absent_member_that_has_applied_the_refused_write_returns_to_the_same_state()
     {
         await using var cluster = new UncachedCluster(3);
         await cluster.StartAllAsync(options => options.Name == "n3" ? options with { Snapshot = new() { Entries = 1 } } : options);
@@ -85,11 +85,13 @@ public sealed class GiveUpTests
         foreach (var name in s_names) (await cluster.GetAsync(name, "a"), await cluster.GetAsync(name, "b")).ShouldBe((null, null));
     }
 
-    [Fact]
-    public async Task A_write_that_a_running_member_has_applied_is_kept()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_write_that_a_running_member_has_applied_is_kept_or_discarded_everywhere(bool isAppliedAfterTheSurvey)
     {
         await using var cluster = new UncachedCluster(3);
-        await cluster.StartAllAsync();
+        await cluster.StartAllAsync(options => options.Name == "n3" ? options with { Election = new() { Priority = 0 } } : options);
         var value = await cluster.PutAsync("a");
         var (ahead, others) = ("n3", s_names[..2]);
         foreach (var name in others) await cluster.ExportAsync(name);
@@ -99,6 +101,16 @@ public sealed class GiveUpTests
         foreach (var name in s_names) cluster.Damage(name, value);
         foreach (var name in others) await cluster.StartAsync(name);
         await cluster.WaitUntilBlockedAsync(others);
+
+        if (isAppliedAfterTheSurvey)
+        {
+            await Eventually.ShouldBeAsync(() => others.Any(name => cluster[name].Status.Role == Role.Leader), "a blocked member leads");
+            var command = new GiveUpCommand(cluster["n1"].Status.AppliedIndex + 1, [("a"u8.ToArray(), 2)]);
+            await cluster["n1"].ProposeAsync(command.Encode()).InTime();
+            foreach (var name in s_names) (await cluster.GetAsync(name, "a"), await cluster.GetAsync(name, "b")).ShouldBe((null, null));
+            cluster.Loggers.Has("n3 has applied entry").ShouldBeTrue();
+            return;
+        }
 
         // The operator is sent to the member that is ahead, whose state the others then copy.
         (await Should.ThrowAsync<QuorumException>(() => GiveUpAsync(cluster["n1"], "a"))).Message.ShouldContain($"{ahead} has applied");

@@ -20,7 +20,8 @@ internal sealed record GiveUpCommand(long BlockedIndex, ImmutableArray<(byte[] K
     /// <summary>Deleting this many keys takes about a millisecond.</summary>
     public const int MaxValues = 1000;
 
-    private const int MaxBytes = 64 << 10;
+    /// <summary>A leader whose disk is nearly full still accepts a command of this size.</summary>
+    private const int MaxBytes = 60 << 10;
     private const int ValueHeadBytes = sizeof(long) + sizeof(int);
 
     private static readonly byte s_format = Command.AddPrefix(new byte[Command.PrefixBytes], default, Caller.Process).Span[0];
