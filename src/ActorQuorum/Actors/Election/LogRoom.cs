@@ -11,6 +11,9 @@ internal sealed class LogRoom(NodeSetup node)
 {
     private const int SmallBytes = 96 << 10;
 
+    /// <summary>The room that stays for small messages.</summary>
+    private const int MaxKeptBytes = 4 << 20;
+
     /// <summary>What was accepted in this turn, and has not reached the disk's account yet.</summary>
     private long _acceptedBytes;
     private long _droppedIndex;
@@ -21,8 +24,10 @@ internal sealed class LogRoom(NodeSetup node)
         var sizeBytes = 0L;
         foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
 
-        // Committed entries can wait for a snapshot that trims the log, and that snapshot needs half of the reserve.
-        var keptBytes = node.Options.Log.ReserveBytes / 4 * (last.Index <= append.CommitIndex ? 3 : 1);
+        // Committed entries can wait for a snapshot that trims a long log, and that snapshot needs half of the reserve.
+        var quarterBytes = node.Options.Log.ReserveBytes / 4;
+        var canWait = last.Index <= append.CommitIndex && node.View.LogSizeBytes > disk.LogBytes;
+        var keptBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
         if (sizeBytes <= SmallBytes || !(disk.UnspentBytes - _acceptedBytes - sizeBytes < keptBytes))
         {
             _acceptedBytes += sizeBytes;
