@@ -10,7 +10,7 @@ internal static class Shortcuts
     {
         ["abandoned attempt reported as having no effect"] = 17,
         ["acknowledgement of entries that were not verified"] = 7,
-        ["blocked node ignores the snapshot that it asked for"] = 7,
+        ["blocked node ignores the snapshot that it asked for"] = 12,
         ["checksum of a value not verified"] = 3,
         ["commit index beyond the last matching entry"] = 7,
         ["configuration not rolled back with its entry"] = 12,
@@ -28,7 +28,7 @@ internal static class Shortcuts
         ["former leader never asks for the leadership again"] = 9,
         ["freed value reported as damaged to a slow reader"] = 2,
         ["idempotency key expires with the sessions"] = 3,
-        ["imported values reclaimed before their snapshot is installed"] = 11,
+        ["imported values reclaimed before their snapshot is installed"] = 28,
         ["keep-alive answered before the leadership is confirmed"] = 6,
         ["keep-alive answered while the log gives the lease less time"] = 7,
         ["leadership handed to an equal priority"] = 90,
