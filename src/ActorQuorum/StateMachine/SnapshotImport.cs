@@ -19,10 +19,10 @@ namespace ActorQuorum.StateMachine;
 /// <param name="inlineBytes">The size of the largest value that stays in memory.</param>
 internal sealed class SnapshotImport(SnapshotReader source, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
 {
-    /// <summary>What a restore allocates even for a version that it shares: its places in the tree, the history and the sort.</summary>
+    /// <summary>The memory for a version that a restore shares: its places in the tree, the history and the sort.</summary>
     private const int SharedVersionBytes = 56;
 
-    /// <summary>What a version takes beyond that, together with the header of its key.</summary>
+    /// <summary>The additional memory for a new version, together with the header of its key.</summary>
     private const int NewVersionBytes = 122;
 
     private readonly Recorder _head = new(source);

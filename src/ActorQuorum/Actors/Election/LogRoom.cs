@@ -14,7 +14,7 @@ internal sealed class LogRoom(NodeSetup node)
     /// <summary>The room that stays for small messages.</summary>
     private const int MaxKeptBytes = 4 << 20;
 
-    /// <summary>What was accepted in this turn, and has not reached the disk's account yet.</summary>
+    /// <summary>The bytes accepted in this turn. They have not reached the disk's account yet.</summary>
     private long _acceptedBytes;
     private long _droppedIndex;
 

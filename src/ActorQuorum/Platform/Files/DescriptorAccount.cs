@@ -4,7 +4,7 @@ namespace ActorQuorum.Platform.Files;
 
 /// <summary>
 /// The file descriptors of a process (docs/reference/etcd-api.md, "Connection limits"). Storage reserves its bounded needs, and a
-/// connection is accepted only if those stay free. What the runtime and an embedding program use is measured. Any thread can use it.
+/// connection is accepted only if those stay free. The use by the runtime and the program is measured. Any thread can use it.
 /// </summary>
 /// <param name="limit">The most descriptors that the process can open.</param>
 /// <param name="countOpen">Counts the open descriptors.</param>
@@ -14,7 +14,7 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
     /// <summary>Connections to members that are always accepted: enough for a cluster of seven.</summary>
     public const int MinPeers = 16;
 
-    /// <summary>What a node opens besides value files: log segments, snapshots that are written, sent or received, directories.</summary>
+    /// <summary>A node's files besides value files: log segments, directories, and snapshots that are written, sent or received.</summary>
     public const int StorageFiles = 16;
 
     /// <summary>The runtime loads assemblies when they are first needed, and keeps two descriptors for each.</summary>

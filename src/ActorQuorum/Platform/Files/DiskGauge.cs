@@ -13,7 +13,7 @@ internal enum DiskSpace
     VeryLow,
 }
 
-/// <summary>What a node has stored.</summary>
+/// <summary>The sizes of a node's files.</summary>
 /// <param name="OwnBytes">Its log, its snapshot and its value files.</param>
 /// <param name="FileBytes">Its largest value file.</param>
 /// <param name="StoreBytes">The space that its store counts for.</param>
