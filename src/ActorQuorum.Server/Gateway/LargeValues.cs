@@ -17,7 +17,7 @@ internal sealed class LargeValues
 
     private readonly Dictionary<ByteString, ByteString> _values = [];
 
-    /// <summary>Returns the text with markers. What cannot be decoded here stays, so that the parser reports it.</summary>
+    /// <summary>Returns the text with markers. An invalid value stays, so that the parser reports it.</summary>
     public ReadOnlySpan<byte> Extract(ReadOnlySpan<byte> json)
     {
         var reader = new Utf8JsonReader(json);

@@ -64,7 +64,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         return Status.DefaultSuccess;
     }
 
-    /// <summary>Lets go of the text. The reservation remains, for the parsed message.</summary>
+    /// <summary>Releases the text. The reservation remains, for the parsed message.</summary>
     public void Clear() => (_bytes, _filledBytes) = ([], 0);
 
     public void Dispose()

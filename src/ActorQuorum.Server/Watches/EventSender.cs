@@ -16,7 +16,7 @@ internal sealed class EventSender(
     WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time,
     CancellationToken cancellationToken)
 {
-    // What the field names add to an event in JSON, at most.
+    // The most bytes that field names add to an event in JSON.
     private const int JsonEventBytes = 256;
     private const int MaxRetainedEvents = 64;
     private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
@@ -142,7 +142,7 @@ internal sealed class EventSender(
         return sizeBytes;
     }
 
-    /// <summary>Writes one large event. Without spare memory, it lets go of the bytes whenever it waits for the client.</summary>
+    /// <summary>Writes one large event. Without spare memory, it releases the bytes whenever it waits for the client.</summary>
     private async ValueTask WriteLargeAsync(int sizeBytes)
     {
         var isKept = false;

@@ -72,7 +72,7 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>The most memory that the command can add to the store. Null until the leader has estimated it.</summary>
     public long? GrowthBytes { get; set; }
 
-    /// <summary>What a large payload has taken from the memory budget while the request is pending.</summary>
+    /// <summary>The memory reserved for a large payload while the request is pending.</summary>
     public int TakenBytes { get; set; }
 
     public TimeSpan Deadline { get; set; }
