@@ -2,7 +2,6 @@ using ActorQuorum.Core;
 using ActorQuorum.NodeState;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.TestKit;
 

@@ -38,14 +38,15 @@ public sealed class ValueFileTests
     [Theory]
     [InlineData("solo")]
     [InlineData("reset")]
-    public async Task A_new_era_deletes_the_old_value_files(string command)
+    public async Task A_new_era_takes_over_or_deletes_the_old_value_files(string command)
     {
         using var example = new Example(WithValueFiles);
         await using var nodes = new ExampleNodes(example);
 
         await Aq.ShouldSucceedAsync(command, "-c", example.GetConfig("n1"), "--yes");
 
-        FindValueFiles(example).ShouldBeEmpty();
+        FindValueFiles(example).Select(path => Path.GetFileName(Path.GetDirectoryName(path)))
+            .ShouldBe(command == "solo" ? ["values-1"] : Array.Empty<string>());
         if (command == "reset") return;
         await nodes.StartAsync("n1");
         await nodes.ShouldContinueAsync("n1");

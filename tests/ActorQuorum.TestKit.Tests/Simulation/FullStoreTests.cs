@@ -1,5 +1,3 @@
-using ActorQuorum.TestKit.Faults;
-
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class FullStoreTests
