@@ -116,9 +116,10 @@ internal sealed class NodeStorage : IDisposable
             ReserveBytes = options.ReserveBytes / 2,
         });
         var snapshots = new SnapshotFiles(files, directory.SnapshotDirectory, identity.ClusterId, values);
-        var log = StoredLog.Open(files, directory, options, notes, out var group);
+        WriteAheadLog? log = null;
         try
         {
+            log = StoredLog.Open(files, directory, options, notes, out var group);
             var snapshot = snapshots.Restore(() => progress?.Observe(machine.BeginRestore()) ?? machine.BeginRestore(), notes);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
@@ -132,7 +133,7 @@ internal sealed class NodeStorage : IDisposable
         }
         catch
         {
-            log.Dispose();
+            log?.Dispose();
             values.Dispose();
             throw;
         }

@@ -82,7 +82,7 @@ public sealed partial class QuorumNode : ISoloNode
         }
     }
 
-    /// <summary>Loads the snapshot that the node has just stored. The old state leaves the memory first.</summary>
+    /// <summary>Loads the newest snapshot and the log again. The old state leaves the memory first.</summary>
     private async Task ReloadAsync()
     {
         try
@@ -94,7 +94,7 @@ public sealed partial class QuorumNode : ISoloNode
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _services.Logger.LogError(failure, "{Node} could not load the leader's snapshot: {Reason}", _options.Name, failure.Message);
+            _services.Logger.LogError(failure, "{Node} could not load its data again: {Reason}", _options.Name, failure.Message);
         }
     }
 

@@ -16,10 +16,10 @@ internal sealed record ShutdownReason(QuorumError Error, string Text, string Una
         "the node left its cluster before it answered; the old cluster may or may not have applied the request: "
         + "read the data before you retry");
 
-    /// <summary>The node starts again, to load the leader's snapshot without its old state in memory.</summary>
+    /// <summary>The node starts again from its data directory, without its old state in memory.</summary>
     public static ShutdownReason Reload { get; } = new(
-        QuorumError.NoLeader, "the node is loading the leader's snapshot; retry in a moment, or ask another member",
-        "the node restarted to load the leader's snapshot before it answered; read the data before you retry");
+        QuorumError.NoLeader, "the node is loading its data again; retry in a moment, or ask another member",
+        "the node restarted to load its data again before it answered; read the data before you retry");
 
     /// <summary>The node deletes its data and starts again.</summary>
     public static ShutdownReason Reset { get; } = new(

@@ -87,15 +87,17 @@ public sealed class VanishingFileTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_deleted_value_file_is_reported_and_takes_no_more_values()
+    public async Task A_deleted_value_file_is_written_again_from_the_log_and_its_older_values_are_reported()
     {
-        var value = await _cluster.PutAsync("a");
-        (await _cluster.GetAsync("n1", "a")).ShouldBe(value);
+        await _cluster.PutAsync("old");
+        await _cluster.ExportAsync("n1");
+        var value = await _cluster.PutAsync("new");
         File.Delete(Directory.GetFiles(Path.Combine(Root, "values")).Single());
 
-        await Eventually.ShouldBeAsync(() => _cluster["n1"].LostKeys.List().Exists(key => key.Name == "a"), "the value is known as lost");
-        value = await _cluster.PutAsync("b");
-        (await _cluster.GetAsync("n1", "b")).ShouldBe(value);
+        await Eventually.ShouldBeAsync(() => _cluster["n1"].LostKeys.List().Exists(key => key.Name == "old"), "the loss is known");
+        (await _cluster.GetAsync("n1", "new")).ShouldBe(value);
+        value = await _cluster.PutAsync("later");
+        (await _cluster.GetAsync("n1", "later")).ShouldBe(value);
     }
 
     private static NodeOptions Quick(NodeOptions options) => options with

@@ -43,14 +43,14 @@ internal static class TestSetup
 
     public static NodeSetup Create(
         IPeers peers, NodeOptions? options = null, KeyValueStore? store = null, ulong seed = 0, SnapshotFiles? snapshots = null,
-        ILogger? logger = null, NodeStorage? storage = null, MemoryBudget? memory = null)
+        ILogger? logger = null, NodeStorage? storage = null, MemoryBudget? memory = null, DiskGauge? gauge = null)
     {
         var identity = new ClusterIdentity(1, s_members[0], s_members);
         store ??= new();
         storage ??= NodeStorage.Open(new MemoryFiles(), Options, identity, () => 1, store);
         return new(options ?? Options, identity, storage, store, peers, _ => logger ?? NullLogger.Instance)
         {
-            Seed = seed, Snapshots = snapshots, Memory = memory ?? new(1 << 20),
+            Seed = seed, Snapshots = snapshots, Memory = memory ?? new(1 << 20), Disk = gauge,
         };
     }
 }

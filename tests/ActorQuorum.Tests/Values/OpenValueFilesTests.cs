@@ -1,4 +1,8 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.Tests.NodeState;
 
 namespace ActorQuorum.Tests.Values;
 
@@ -21,6 +25,22 @@ public sealed class OpenValueFilesTests
         rig.Values.Files.All.Count().ShouldBeGreaterThan(40);
         rig.Digest.ShouldBe(digest);
         for (var i = 0; i < 200; i++) rig.Get(ValueRig.Key(i))!.ShouldStartWith($"<{i}@");
+    }
+
+    [Fact]
+    public void A_start_that_fails_returns_its_descriptors()
+    {
+        var (disk, self) = (new SimulatedDisk(1) { MaxOpenFiles = 1024 }, new MemberInfo(new(1), "n1", "n1:1", "n1:2"));
+        var options = TestSetup.Options with { Storage = StorageKind.Disk, DataDirectory = "data" };
+        var room = disk.Descriptors.RoomForClients;
+        Open().Dispose();
+        disk.FlipBit(disk.FilesUnder(Path.Combine("data", "log")).Single().Path, 20, 0);
+
+        Should.Throw<IOException>(Open);
+
+        disk.Descriptors.RoomForClients.ShouldBe(room);
+
+        NodeStorage Open() => NodeStorage.Open(disk, options, new(1, self, [self]), () => 1, new());
     }
 
     [Fact]

@@ -23,7 +23,7 @@ internal sealed class GiveUpTracker(NodeContext context, NodeSetup node, RaftCor
     {
         if (GiveUpCommand.Decode(propose.Payload.Span) is not { BlockedIndex: not 0 and var blocked } command) return propose;
         var isOpen = blocked > node.View.State.AppliedIndex && blocked <= core.Log.LastIndex && !_proposedInTurn.Contains(blocked)
-            && !_logged.Any(other => other.Command.BlockedIndex == blocked);
+            && !IsRefused(blocked);
         _proposedInTurn.Add(blocked);
         return isOpen ? propose : propose with { Payload = (command with { BlockedIndex = 0 }).Encode() };
     }
@@ -34,12 +34,18 @@ internal sealed class GiveUpTracker(NodeContext context, NodeSetup node, RaftCor
         _proposedInTurn.Clear();
         var logged = _logged;
         foreach (var entry in effects.Persist?.Entries ?? [])
-            if (LoggedGiveUp.From(entry) is { } added && !logged.Any(known => (known.Index, known.Term) == (added.Index, added.Term)))
+            if (LoggedGiveUp.From(entry) is { } added && !Contains(logged, added))
                 logged = logged.Add(added);
         if (logged.IsEmpty) return;
         _logged = [.. logged.Where(IsPending).Select(each => IsNewlyCommitted(each) ? each with { IsCommitted = true } : each)];
         if (!_logged.SequenceEqual(_told)) context.Storage.Tell(new GiveUpsChanged(_told = _logged));
     }
+
+    // These two are separate methods, because a lambda in their callers would be allocated for every command.
+    private static bool Contains(ImmutableArray<LoggedGiveUp> logged, LoggedGiveUp added) =>
+        logged.Any(known => (known.Index, known.Term) == (added.Index, added.Term));
+
+    private bool IsRefused(long index) => _logged.Any(other => other.Command.BlockedIndex == index);
 
     private bool IsNewlyCommitted(LoggedGiveUp logged) =>
         !logged.IsCommitted && logged.Index > core.Log.BaseIndex && logged.Index <= core.CommitIndex;

@@ -33,6 +33,7 @@ internal sealed class FileWatch
     private (FileLostException Loss, TimeSpan At)? _lostSnapshot;
     private int _nextValueFile;
     private bool _isBusy;
+    private bool _isReplaying;
 
     public FileWatch(NodeContext context, NodeSetup node, SnapshotDisk disk, SnapshotTaker taker, DirectoryGuard guard)
     {
@@ -60,7 +61,7 @@ internal sealed class FileWatch
         foreach (var path in _guard.Check())
             _node.StorageLogger.LogWarning("{Node} has written {Path} again, because it was deleted or changed.", _node.Name, path);
         CheckSnapshot();
-        if (_node.Store.Values is { } values) CheckValueFiles(values);
+        if (!_isReplaying && _node.Store.Values is { } values) CheckValueFiles(values);
         _node.Storage.Checks.Save(_context.Time.GetUtcNow());
     }
 
@@ -88,6 +89,7 @@ internal sealed class FileWatch
         {
             var (file, path) = files[_nextValueFile = (_nextValueFile + 1) % files.Count];
             var change = file.Writing?.FindChange() ?? _valueFiles.FindChange(path, file.SizeBytes);
+            if (change is FileChange.Missing or FileChange.Truncated && TryReplay(file, change)) return;
             if (change is not null && file.Writing is not null) values.Writer.Seal();
             if (change == _reported.GetValueOrDefault(path)) continue;
             values.Files.Reopen(file);
@@ -98,5 +100,18 @@ internal sealed class FileWatch
             _node.StorageLogger.LogWarning(
                 "{Node} found that {Path} {Change}. It will ask the other members for the damaged values.", _node.Name, path, change);
         }
+    }
+
+    /// <summary>A sole member has nobody to ask. Its log still has the newest values, but only until the next snapshot.</summary>
+    private bool TryReplay(ValueFile file, string change)
+    {
+        var hasNewValues = file.Writing is not null || !_disk.Snapshots.RefersTo(file.Number);
+        if (!hasNewValues || _node is not { Reload: { } reload, View.Members.Count: 1 }) return false;
+        _node.StorageLogger.LogWarning(
+            "{Node} found that {Path} {Change}. It restarts, and writes the values since its last snapshot again from its log.",
+            _node.Name, _node.Store.Values!.Files.GetPath(file.Number), change);
+        _isReplaying = true;
+        reload();
+        return true;
     }
 }

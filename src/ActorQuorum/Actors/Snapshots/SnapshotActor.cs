@@ -37,7 +37,7 @@ internal sealed class SnapshotActor : TurnActor
         {
             _exporter.OnPlaced(snapshot);
             _sender.BeginQueued();
-            if (!_receiver.IsBusy) _disk.Run(() => _disk.Snapshots.DeleteParts(except: null));
+            _receiver.DeleteLeftovers();
         };
         _taker.Abandoned += why =>
         {

@@ -83,6 +83,17 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
             node.Name, node.NameOf(incoming.From), incoming.WrittenBytes, incoming.Offer.SizeBytes);
     }
 
+    /// <summary>Deletes the parts of a transfer that has not resumed. They then no longer count toward the disk's capacity.</summary>
+    public void DeleteLeftovers()
+    {
+        if (_incoming is not null) return;
+        disk.Run(() =>
+        {
+            disk.Snapshots.DeleteParts(except: null);
+            node.Disk?.TransferBytes = 0;
+        });
+    }
+
     /// <summary>
     /// Opens the temporary files on the disk thread. Bytes from an earlier transfer of the same snapshot are reused, even after a
     /// restart. This is safe because the complete file is verified at the end.
@@ -158,7 +169,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
         }
     }
 
-    private void Flush(IncomingTransfer incoming)
+    private static void Flush(IncomingTransfer incoming)
     {
         if (incoming.IsDiskFull) return;
         if (incoming.UnflushedBytes < SnapshotDisk.FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes) return;

@@ -38,8 +38,14 @@ internal sealed class GiveUpDecisions(NodeContext context, NodeSetup node, Snaps
         return true;
     }
 
-    public LoggedGiveUp? Find(long blockedIndex) =>
-        Logged.IsEmpty ? null : Logged.FirstOrDefault(logged => logged.Command.BlockedIndex == blockedIndex);
+    /// <summary>Runs for each command, so it allocates nothing.</summary>
+    public LoggedGiveUp? Find(long blockedIndex)
+    {
+        foreach (var logged in Logged)
+            if (logged.Command.BlockedIndex == blockedIndex)
+                return logged;
+        return null;
+    }
 
     /// <summary>Refuses the entry that a committed command names, and gives up the values. Returns null if it is too late.</summary>
     public CommandResult? Refuse(Entry entry, LoggedGiveUp logged)

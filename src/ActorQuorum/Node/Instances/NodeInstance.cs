@@ -77,7 +77,7 @@ internal sealed partial class NodeInstance
     /// <param name="services">The parts that the node keeps from one instance to the next.</param>
     /// <param name="changed">Called when a role or a member's name has changed.</param>
     /// <param name="repair">Called when the node's state is damaged.</param>
-    /// <param name="reload">Called when the node has stored a snapshot that does not fit into memory next to its state.</param>
+    /// <param name="reload">Called when the node must load its data directory again.</param>
     /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     public static async Task<NodeInstance> StartAsync(

@@ -1,6 +1,7 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -25,7 +26,8 @@ internal sealed class SnapshotActorRig
         Snapshots = new(Disk, SnapshotRig.Directory, SnapshotRig.ClusterId);
         _rig = new(disk: _thread);
         var options = TestSetup.Options with { Log = new() { ReserveBytes = reserveBytes }, Limits = new() { TurnMessages = 1 } };
-        var node = TestSetup.Create(_peers, options, SnapshotRig.Store(0), snapshots: Snapshots, logger: Log);
+        Gauge = new(Disk, SnapshotRig.Directory, reserveBytes, Context.Time);
+        var node = TestSetup.Create(_peers, options, SnapshotRig.Store(0), snapshots: Snapshots, logger: Log, gauge: Gauge);
         Context.Snapshots = Context.Start("snapshots", () => new SnapshotActor(Context, node));
     }
 
@@ -40,6 +42,8 @@ internal sealed class SnapshotActorRig
     public RecordingLogger Log { get; } = new();
 
     public SimulatedDisk Disk { get; }
+
+    public DiskGauge Gauge { get; }
 
     public SnapshotFiles Snapshots { get; }
 

@@ -170,8 +170,10 @@ public sealed class SnapshotReceivingTests
         _rig.Take(9);
         _rig.Files.Count.ShouldBe(2, "the transfer can still continue");
         _rig.Advance(TimeSpan.FromSeconds(31));
+        _rig.Gauge.TransferBytes.ShouldBe(10);
         _rig.Take(10);
         _rig.Files.ShouldHaveSingleItem().ShouldEndWith(".snap");
+        _rig.Gauge.TransferBytes.ShouldBe(0, "otherwise the disk would look larger than it is");
     }
 
     [Fact]
