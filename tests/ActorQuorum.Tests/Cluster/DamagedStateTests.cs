@@ -48,7 +48,11 @@ public sealed class DamagedStateTests
         {
             foreach (var node in _cluster.Nodes.Where(node => node != damaged)) _cluster.Crash(node, CrashMode.ProcessOnly);
             foreach (var node in _cluster.Nodes.Where(node => node != damaged)) _cluster.Restart(node);
-            _cluster.RunFor(s_interval / 4);
+            _cluster.RunFor(s_interval / 8);
+
+            // The damaged member never restarts, so it must not keep the leadership either.
+            if (damaged == _cluster.Leader) _cluster.HandOver(damaged);
+            _cluster.RunFor(s_interval / 8);
         }
 
         _cluster.Coverage.Repairs.ShouldBe(1);
