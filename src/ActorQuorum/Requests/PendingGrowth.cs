@@ -45,7 +45,9 @@ internal sealed class PendingGrowth(NodeView view, long overshootBytes)
 
         // The entries of an earlier leader may have reserved all that is free.
         if (state.AppliedTerm != term) freeBytes = Math.Min(freeBytes, 0);
-        return _reservedBytes == 0 || _reservedBytes + growthBytes - overshootBytes <= freeBytes ? null : s_wait;
+
+        // Below the quota, one command of any size can run. If it had to be alone, a steady flow of small writes would starve it.
+        return _reservedBytes == 0 || _reservedBytes + Math.Min(growthBytes - overshootBytes, 0) <= freeBytes ? null : s_wait;
     }
 
     public void Add(Request request)

@@ -36,6 +36,17 @@ public sealed class PendingGrowthTests
     }
 
     [Fact]
+    public void One_command_that_exceeds_the_room_does_not_wait_for_small_writes_that_fit()
+    {
+        SetSize(990_000);
+        var (small, _) = Send(Puts(1));
+        var (large, _) = Send(Puts(128));
+        Send(Puts(128));
+
+        _rig.TakeProposalIds().ShouldBe([small.Id, large.Id]);
+    }
+
+    [Fact]
     public void A_delete_does_not_wait()
     {
         var (put, _) = Send(Puts(10));
