@@ -20,6 +20,9 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
 {
     private const int MaxConnections = 32;
 
+    /// <summary>etcd's Go client sends a write or a login to its next endpoint only after this error.</summary>
+    private const string NoConnection = "there is no connection available";
+
     private static readonly TimeSpan s_closeTimeout = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A gRPC message with <c>HealthCheckResponse.status = SERVING</c>.</summary>
@@ -99,6 +102,12 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
         return Encoding.ASCII.GetString(message).Contains(HealthService.Liveness, StringComparison.Ordinal);
     }
 
+    /// <summary>etcd's Go client takes turns among all open ports, so its writes would fail although other members serve.</summary>
+    private static bool IsGoWrite(HttpRequest request) =>
+        request.Headers.UserAgent.ToString().Contains("grpc-go/", StringComparison.Ordinal)
+        && request.Path.Value is "/etcdserverpb.KV/Put" or "/etcdserverpb.KV/DeleteRange" or "/etcdserverpb.KV/Txn"
+            or "/etcdserverpb.KV/Compact" or "/etcdserverpb.Auth/Authenticate";
+
     private async Task AnswerGrpcAsync(HttpContext context)
     {
         var response = context.Response;
@@ -111,6 +120,7 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
         }
 
         response.Headers["grpc-status"] = $"{(int)StatusCode.Unavailable}";
-        response.Headers["grpc-message"] = Uri.EscapeDataString(ErrorTable.Starting(describe()).Detail);
+        var error = IsGoWrite(context.Request) ? NoConnection : ErrorTable.Starting(describe()).Detail;
+        response.Headers["grpc-message"] = Uri.EscapeDataString(error);
     }
 }

@@ -29,6 +29,8 @@ internal sealed class WireClient(string address, SslClientAuthenticationOptions?
         Timeout = TimeSpan.FromSeconds(60),
     };
 
+    public string? UserAgent { get; init; }
+
     public static byte[] Frame(IMessage message) => Frame(message.ToByteArray());
 
     public static byte[] Frame(byte[] message, byte flag = 0, uint? claimedLength = null)
@@ -72,6 +74,7 @@ internal sealed class WireClient(string address, SslClientAuthenticationOptions?
             Content = content, Version = HttpVersion.Version20, VersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
         request.Headers.TE.ParseAdd("trailers");
+        if (UserAgent is not null) request.Headers.UserAgent.ParseAdd(UserAgent);
         if (timeout is not null)
         {
             request.Headers.Add("grpc-timeout", timeout);

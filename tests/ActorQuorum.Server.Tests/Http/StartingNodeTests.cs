@@ -113,6 +113,20 @@ public sealed class StartingNodeTests : IDisposable
         (await client.GetAsync("/readyz")).Status.ShouldBe(200);
     }
 
+    [Fact]
+    public async Task While_a_node_loads_its_data_a_write_of_the_Go_client_gets_the_error_that_it_retries()
+    {
+        await using var opening = new OpeningServer(() => Progress);
+        await opening.ListenAsync(_options, default);
+        using var wire = new WireClient(Address) { UserAgent = "grpc-go/1.59.0" };
+
+        var put = await wire.CallAsync(ServerRig.Put, new PutRequest());
+        var range = await wire.CallAsync(ServerRig.Range, new RangeRequest());
+
+        (put.Code, Uri.UnescapeDataString(put.Message!)).ShouldBe((14, "there is no connection available"));
+        Uri.UnescapeDataString(range.Message!).ShouldContain(Progress);
+    }
+
     private async Task ShouldReportAsync(string progress)
     {
         using var http = new JsonClient(Address);
