@@ -32,6 +32,6 @@ internal static class ThisProgram
 
     private static string Quote(string word) =>
         !OperatingSystem.IsWindows() && word.AsSpan().ContainsAny("$`\"\\!") ? $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'"
-        : word.AsSpan().ContainsAny(" '&;|<>()*?[]{}#") ? $"\"{word}\""
+        : word.Any(" '&;|<>()*?[]{}#".Contains) ? $"\"{word}\""
         : word;
 }

@@ -1,6 +1,5 @@
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Faults;
 

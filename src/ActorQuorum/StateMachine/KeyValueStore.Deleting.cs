@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Requests;
 

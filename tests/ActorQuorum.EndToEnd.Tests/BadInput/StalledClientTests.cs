@@ -55,7 +55,7 @@ public sealed class StalledClientTests
         }
     }
 
-    private static byte[] Frame(IMessage message)
+    private static byte[] Frame(RangeRequest message)
     {
         byte[] frame = [0, 0, 0, 0, 0, .. message.ToByteArray()];
         BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(1), message.CalculateSize());

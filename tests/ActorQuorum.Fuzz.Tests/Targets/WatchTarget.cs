@@ -24,8 +24,7 @@ internal static class WatchTarget
         for (var i = 0; i < 2; i++) stream.EnqueueAsync(request, default).GetAwaiter().GetResult();
 
         // Everything here completes synchronously, so all responses have been sent when SendAsync returns.
-        using var output = new WatchOutput(
-            new Client(), PipeWriter.Create(Stream.Null), options.EventMemory, new ManualTime(), cancellation.Token);
+        var output = new WatchOutput(new Client(), PipeWriter.Create(Stream.Null), new ManualTime(), cancellation.Token);
         var sending = stream.SendAsync(output, cancellation.Token);
         if (sending.IsFaulted) sending.GetAwaiter().GetResult();
         cancellation.Cancel();

@@ -8,50 +8,50 @@ namespace ActorQuorum.Tests.DataDirectories;
 /// <summary>Files of a running node go away.</summary>
 public sealed class VanishingFileTests : IAsyncLifetime
 {
-    private readonly UncachedCluster _cluster = new(1);
+    private UncachedCluster Cluster { get; } = new(1);
 
-    private string Root => _cluster.GetDirectory("n1");
+    private string Root => Cluster.GetDirectory("n1");
 
     private string[] Segments => [.. Directory.GetFiles(Path.Combine(Root, "log")).Order(StringComparer.Ordinal)];
 
-    public Task InitializeAsync() => _cluster.StartAllAsync(Quick);
+    public Task InitializeAsync() => Cluster.StartAllAsync(Quick);
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
-    public async Task An_emptied_directory_takes_no_write_and_founds_no_cluster_until_the_operator_agrees()
+    public async Task An_emptied_directory_takes_no_write_and_founds_noCluster_until_the_operator_agrees()
     {
-        await _cluster["n1"].Store.PutAsync("a", "1").InTime();
+        await Cluster["n1"].Store.PutAsync("a", "1").InTime();
         Directory.Delete(Path.Combine(Root, "log"), recursive: true);
         foreach (var path in Directory.GetFiles(Root).Where(path => Path.GetFileName(path) != "files-lost")) File.Delete(path);
 
-        await Should.ThrowAsync<QuorumException>(() => _cluster["n1"].Store.PutAsync("b", "2").InTime());
+        await Should.ThrowAsync<QuorumException>(() => Cluster["n1"].Store.PutAsync("b", "2").InTime());
         (await StopsAsync()).ShouldContain("restore a backup");
 
-        var refusal = await Should.ThrowAsync<DataDirectoryException>(() => _cluster.StartAsync("n1", Quick));
+        var refusal = await Should.ThrowAsync<DataDirectoryException>(() => Cluster.StartAsync("n1", Quick));
         File.Delete(refusal.Message.Split("To start an empty cluster, delete ")[1].TrimEnd('.'));
-        await _cluster.StartAsync("n1", Quick);
-        (await _cluster.GetAsync("n1", "a")).ShouldBeNull();
+        await Cluster.StartAsync("n1", Quick);
+        (await Cluster.GetAsync("n1", "a")).ShouldBeNull();
     }
 
     [Fact]
     public async Task An_older_copy_of_the_segment_takes_no_write_and_does_not_start()
     {
         var older = Read(Segments[^1]);
-        await _cluster["n1"].Store.PutAsync("a", "1").InTime();
+        await Cluster["n1"].Store.PutAsync("a", "1").InTime();
         var newest = Read(Segments[^1]);
         await File.WriteAllBytesAsync($"{Root}.copy", older);
         File.Delete(Segments[^1]);
         File.Move($"{Root}.copy", Path.Combine(Root, "log", "0000000000000001.wal"));
 
-        await Should.ThrowAsync<QuorumException>(() => _cluster["n1"].Store.PutAsync("b", "2").InTime());
+        await Should.ThrowAsync<QuorumException>(() => Cluster["n1"].Store.PutAsync("b", "2").InTime());
         await StopsAsync();
-        (await Should.ThrowAsync<DataDirectoryException>(() => _cluster.StartAsync("n1", Quick))).Message.ShouldContain("is older than");
+        (await Should.ThrowAsync<DataDirectoryException>(() => Cluster.StartAsync("n1", Quick))).Message.ShouldContain("is older than");
 
         await File.WriteAllBytesAsync(Segments[^1], newest);
-        await _cluster.StartAsync("n1", Quick);
-        (await _cluster.GetAsync("n1", "a")).ShouldBe("1");
-        _cluster.Loggers.Has("lost files of its data directory").ShouldBeTrue();
+        await Cluster.StartAsync("n1", Quick);
+        (await Cluster.GetAsync("n1", "a")).ShouldBe("1");
+        Cluster.Loggers.Has("lost files of its data directory").ShouldBeTrue();
         File.Exists(Path.Combine(Root, "files-lost")).ShouldBeFalse();
     }
 
@@ -62,7 +62,7 @@ public sealed class VanishingFileTests : IAsyncLifetime
     {
         // Windows does not let anyone delete the lock.
         if (name == "lock" && OperatingSystem.IsWindows()) return;
-        while (Segments.Length < 2) await _cluster["n1"].Store.PutAsync("a", new string('a', 40_000)).InTime();
+        while (Segments.Length < 2) await Cluster["n1"].Store.PutAsync("a", new string('a', 40_000)).InTime();
         var path = Path.GetFullPath(name, Root);
         File.Delete(path);
 
@@ -72,32 +72,32 @@ public sealed class VanishingFileTests : IAsyncLifetime
     [Fact]
     public async Task A_lost_identity_and_a_lost_snapshot_are_written_again()
     {
-        await _cluster.StopAsync("n1");
-        await _cluster.StartAsync("n1", options => Quick(options) with { Snapshot = new() { Entries = 1, TrailingEntries = 0 } });
-        var value = await _cluster.PutAsync("a");
-        await _cluster.SnapshotAsync("n1");
-        var (identity, index) = (Path.Combine(Root, IdentityFile.Name), _cluster["n1"].Status.AppliedIndex);
+        await Cluster.StopAsync("n1");
+        await Cluster.StartAsync("n1", options => Quick(options) with { Snapshot = new() { Entries = 1, TrailingEntries = 0 } });
+        var value = await Cluster.PutAsync("a");
+        await Cluster.SnapshotAsync("n1");
+        var (identity, index) = (Path.Combine(Root, IdentityFile.Name), Cluster["n1"].Status.AppliedIndex);
         File.Delete(identity);
         foreach (var path in Directory.GetFiles(Path.Combine(Root, "snapshots"), "*.snap")) File.Delete(path);
 
-        await Eventually.ShouldBeAsync(() => File.Exists(identity) && _cluster.HasSnapshot("n1", index), "both are back");
-        await _cluster.StopAsync("n1");
-        await _cluster.StartAsync("n1", Quick);
-        (await _cluster.GetAsync("n1", "a")).ShouldBe(value);
+        await Eventually.ShouldBeAsync(() => File.Exists(identity) && Cluster.HasSnapshot("n1", index), "both are back");
+        await Cluster.StopAsync("n1");
+        await Cluster.StartAsync("n1", Quick);
+        (await Cluster.GetAsync("n1", "a")).ShouldBe(value);
     }
 
     [Fact]
     public async Task A_deleted_value_file_is_written_again_from_the_log_and_its_older_values_are_reported()
     {
-        await _cluster.PutAsync("old");
-        await _cluster.ExportAsync("n1");
-        var value = await _cluster.PutAsync("new");
+        await Cluster.PutAsync("old");
+        await Cluster.ExportAsync("n1");
+        var value = await Cluster.PutAsync("new");
         File.Delete(Directory.GetFiles(Path.Combine(Root, "values")).Single());
 
-        await Eventually.ShouldBeAsync(() => _cluster["n1"].LostKeys.List().Exists(key => key.Name == "old"), "the loss is known");
-        (await _cluster.GetAsync("n1", "new")).ShouldBe(value);
-        value = await _cluster.PutAsync("later");
-        (await _cluster.GetAsync("n1", "later")).ShouldBe(value);
+        await Eventually.ShouldBeAsync(() => Cluster["n1"].LostKeys.List().Exists(key => key.Name == "old"), "the loss is known");
+        (await Cluster.GetAsync("n1", "new")).ShouldBe(value);
+        value = await Cluster.PutAsync("later");
+        (await Cluster.GetAsync("n1", "later")).ShouldBe(value);
     }
 
     private static NodeOptions Quick(NodeOptions options) => options with
@@ -115,8 +115,8 @@ public sealed class VanishingFileTests : IAsyncLifetime
 
     private async Task<string> StopsAsync()
     {
-        var failure = await Should.ThrowAsync<DataDirectoryException>(() => _cluster["n1"].Completion.InTime());
-        await _cluster.StopAsync("n1");
+        var failure = await Should.ThrowAsync<DataDirectoryException>(() => Cluster["n1"].Completion.InTime());
+        await Cluster.StopAsync("n1");
         return failure.Message;
     }
 }
