@@ -1,4 +1,4 @@
-# Build from the root of the repository (docs/guides/deploy.md):
+# Build from the root of the repository (docs/operate/deploy.md):
 #
 #   docker build -f config/Dockerfile -t actorquorum .
 

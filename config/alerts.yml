@@ -1,4 +1,4 @@
-# Prometheus alerts for ActorQuorum (docs/guides/deploy.md).
+# Prometheus alerts for ActorQuorum (docs/operate/monitor.md).
 # Give each cluster its own job or namespace, with "actorquorum" in the job's name.
 # After a change, run: promtool test rules config/alerts.test.yml
 groups:
@@ -69,7 +69,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} keeps electing leaders."
-          description: Check the network and the processor load, or raise election.timeout.
+          description: The log line of an election names a local pause. Without one, check the network. Or raise election.timeout.
 
       - alert: ActorQuorumDiskFull
         expr: actorquorum_disk_full == 1

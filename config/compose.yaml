@@ -1,4 +1,4 @@
-# Three members on one machine (docs/guides/deploy.md):
+# Three members on one machine (docs/operate/deploy.md):
 #
 #   docker compose -f config/compose.yaml up --build --wait
 #

@@ -1,4 +1,4 @@
-# Three members in Kubernetes. docs/guides/deploy.md shows how to set the image, and how to create the secret actorquorum-peers.
+# Three members in Kubernetes. docs/operate/deploy.md shows how to set the image, and how to create the secret actorquorum-peers.
 
 # The address for clients. It leads only to members that are ready.
 apiVersion: v1

@@ -1,4 +1,4 @@
-// A bank with sharded, persistent accounts on three processes. It needs no database and no seed nodes (docs/guides/build-a-bank.md).
+// A bank with sharded, persistent accounts on three processes. It needs no database and no seed nodes (docs/dotnet/persistence.md).
 // dotnet run --project samples/Bank
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Configuration;

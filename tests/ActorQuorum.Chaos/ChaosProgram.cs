@@ -7,7 +7,7 @@ using ActorQuorum.Chaos.Member;
 
 namespace ActorQuorum.Chaos;
 
-/// <summary>Partitions, pauses and kills the processes of Akka clusters, and checks what they did (docs/cluster-proof.md).</summary>
+/// <summary>Partitions, pauses and kills the processes of Akka clusters, and checks what they did (docs/internals/proof.md).</summary>
 internal static class ChaosProgram
 {
     private const string Usage = """

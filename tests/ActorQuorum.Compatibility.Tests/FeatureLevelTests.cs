@@ -28,7 +28,7 @@ public sealed class FeatureLevelTests
         var released = s_offered.Where(offered => ReleasedItems.All.Contains(offered.Item)).Max(offered => offered.Level);
         ReleasedItems.AssertEmpty(
             s_offered.Where(offered => offered.Level <= released).Select(offered => offered.Item).Except(ReleasedItems.All),
-            $"Level {released} is released, and its members do not know these commands. Add a level (docs/feature-levels.md).");
+            $"Level {released} is released, and its members do not know these commands. Add a level (docs/internals/state-machine.md).");
         ReleasedItems.AssertAreRecorded(s_offered.Select(offered => offered.Item));
     }
 

@@ -2,10 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>Checks docs/features.md against the tests. A hidden comment maps each feature to the values of the <c>Row</c> trait.</summary>
+/// <summary>Checks docs/start/features.md. A hidden comment maps each feature to test classes and values of the <c>Row</c> trait.</summary>
 public sealed partial class FeatureTableTests
 {
-    private static readonly string s_page = Path.Combine(Repository.Root, "docs", "features.md");
+    private static readonly string s_page = Path.Combine(Repository.Root, "docs", "start", "features.md");
     private static readonly string s_tests = Path.Combine(Repository.Root, "tests");
 
     public static TheoryData<string, int> Systems => new() { { "QC", 14 }, { "CO", 9 }, { "RN", 10 }, { "RP", 9 } };
@@ -47,13 +47,13 @@ public sealed partial class FeatureTableTests
     private static IEnumerable<string> ListedRows() => Features().SelectMany(line => Row().Matches(line).Select(match => match.Value));
 
     // A line of a table, except its header and the separator below it.
-    [GeneratedRegex(@"^\| (?!feature \||---)")]
+    [GeneratedRegex(@"^\| (?!you need \||---)")]
     private static partial Regex Feature();
 
     [GeneratedRegex(@"\b[A-Z]{2}-\d+\b")]
     private static partial Regex Row();
 
-    [GeneratedRegex("`(?<name>\\w+Tests)`")]
+    [GeneratedRegex(@"\b(?<name>\w+Tests)\b")]
     private static partial Regex TestClass();
 
     [GeneratedRegex("Trait\\(\"Row\", \"(?<row>[A-Z]{2}-\\d+)\"\\)")]

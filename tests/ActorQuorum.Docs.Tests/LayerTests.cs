@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>The code has the layers that docs/architecture.md describes.</summary>
+/// <summary>The code has the layers that docs/internals/architecture.md describes.</summary>
 public sealed partial class LayerTests
 {
     /// <summary>A simulated node calls its invariants, and they inspect it. So each simulator counts as one folder.</summary>
@@ -26,7 +26,7 @@ public sealed partial class LayerTests
     [Fact]
     public void A_layer_of_the_node_uses_only_those_above_it_in_the_table()
     {
-        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "architecture.md"));
+        var page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "internals", "architecture.md"));
         var layers = LayerRow().Matches(page).Select(row => row.Groups[1].Value).ToList();
         var uses = FolderGraph.Read("ActorQuorum");
 

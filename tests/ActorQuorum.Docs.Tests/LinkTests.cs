@@ -104,7 +104,7 @@ public sealed partial class LinkTests
     [GeneratedRegex(@"`(?<file>[\w.]+\.cs)`")]
     private static partial Regex FileName();
 
-    // A page with an optional quoted heading: (docs/storage.md, "Record"). The heading may be on the next line.
+    // A page with an optional quoted heading: (docs/internals/formats.md, "Record"). The heading may be on the next line.
     [GeneratedRegex("""(?<page>docs/[\w/-]+\.md)(,[\s/#*]+"(?<heading>[^"]+)")?""")]
     private static partial Regex PageInCode();
 }

@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.Fuzz.Tests;
 
-/// <summary>Short runs without coverage guidance. docs/proof.md has the results of longer runs.</summary>
+/// <summary>Short runs without coverage guidance. docs/internals/proof.md has the results of longer runs.</summary>
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int Inputs = 10_000;

@@ -4,8 +4,8 @@ using Xunit.Abstractions;
 namespace ActorQuorum.Mutants.Tests;
 
 /// <summary>
-/// Bugs that the simulator once found in the product; see docs/proof.md. They are rare, so each search starts at a seed that is known
-/// to find the bug. If a search fails after a code change, find a new first seed.
+/// Bugs that the simulator once found in the product; see docs/internals/proof.md. They are rare, so each search starts at a seed that is
+/// known to find the bug. If a search fails after a code change, find a new first seed.
 /// </summary>
 public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
 {

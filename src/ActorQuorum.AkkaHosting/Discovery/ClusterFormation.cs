@@ -8,7 +8,7 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Discovery;
 
 /// <summary>
-/// Joins the Akka.Cluster that is registered in the store, or founds it (docs/guides/form-an-akka-cluster.md). Two rules prevent a second
+/// Joins the Akka.Cluster that is registered in the store, or founds it (docs/dotnet/akka-cluster.md). Two rules prevent a second
 /// cluster. A process has a key from before it asks to join until after it has stopped. A process founds a cluster only if its key is the
 /// first one.
 /// </summary>

@@ -15,7 +15,7 @@ namespace ActorQuorum.AkkaHosting;
 /// <remarks>
 /// The owner is the actor system instance, not its address. A process that restarts on the same port must therefore wait until its
 /// old leases expire. The lease of the split-brain resolver also records the unreachable members in the store, and never goes to a
-/// recorded member (docs/guides/protect-an-akka-cluster.md).
+/// recorded member (docs/dotnet/akka-cluster.md).
 /// </remarks>
 #pragma warning disable CA1001 // Akka.Coordination does not dispose leases, and the fields hold only memory.
 public sealed class QuorumLease : Lease

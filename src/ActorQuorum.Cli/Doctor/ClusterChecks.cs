@@ -93,7 +93,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         if (versions.Count > 1)
             check.Fail(
                 $"The versions differ: {string.Join("; ", versions.Select(each => $"{each.Key} on {string.Join(", ", each)}"))}.",
-                "Finish the upgrade (docs/guides/upgrade.md).");
+                "Finish the upgrade (docs/operate/upgrade.md).");
         else if (_answering.Length == members.Count && _answering.All(member => member.Status!.SupportedFeatureLevel > level))
             check.Fail(
                 $"The cluster is still at feature level {level}, although all members support a higher one.",
@@ -141,7 +141,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
             check.Fail(
                 $"The alarm {alarm} is active.",
                 (alarm == "NOSPACE" ? "Delete keys, free disk space, or raise the quota" : "Check the members' logs")
-                + " (docs/guides/monitor-a-cluster.md). If a client has activated it, run `etcdctl alarm disarm`.");
+                + " (docs/operate/troubleshooting.md). If a client has activated it, run `etcdctl alarm disarm`.");
         return check;
     }
 

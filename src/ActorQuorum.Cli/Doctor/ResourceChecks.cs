@@ -92,7 +92,7 @@ internal static class ResourceChecks
         if (end - now < s_minValidity)
             check.Fail(
                 $"{what} {(end < now ? "expired" : "expires")} on {ToDay(end)}.",
-                "Replace the file (docs/guides/secure-a-cluster.md). Members reload their files without a restart.");
+                "Replace the file (docs/operate/security.md). Members reload their files without a restart.");
     }
 
     public static string ToDay(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);

@@ -114,8 +114,8 @@ internal enum FoundingPhase
 }
 
 /// <summary>
-/// Announces a node's <see cref="Voter.Incarnation"/>. It is resent until the node is allowed to vote (docs/deviations.md, "Identity").
-/// <paramref name="View"/> lists the founding members that the sender has stored.
+/// Announces a node's <see cref="Voter.Incarnation"/>. It is resent until the node is allowed to vote (docs/internals/protocols.md,
+/// "Identity"). <paramref name="View"/> lists the founding members that the sender has stored.
 /// </summary>
 internal sealed record Introduction(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation, FoundingPhase Phase, ImmutableArray<Voter> View)

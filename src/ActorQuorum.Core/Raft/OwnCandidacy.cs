@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// The follower's part of leader priorities (docs/deviations.md, "Priorities"). It has no effect while this member and its leader both
-/// have the default priority.
+/// The follower's part of leader priorities (docs/internals/protocols.md, "Priorities"). It has no effect while this member and its leader
+/// both have the default priority.
 /// </summary>
 internal sealed class OwnCandidacy(RaftOptions options)
 {

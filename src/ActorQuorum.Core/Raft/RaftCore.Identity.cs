@@ -5,7 +5,7 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft;
 
 /// <content>
-/// Identity (docs/deviations.md). A member that loses its data directory forgets its vote and the entries that it acknowledged.
+/// Identity (docs/internals/protocols.md). A member that loses its data directory forgets its vote and the entries that it acknowledged.
 /// Each data directory therefore has a unique number, its incarnation. The cluster records ("binds") that number at founding or in a
 /// later log entry. Only then is the member "proven", which means that it can vote and counts for quorums.
 /// </content>
@@ -209,7 +209,7 @@ internal sealed partial class RaftCore
             : member.Contact;
 
     /// <summary>
-    /// Marks this member as proven once the entry that binds it is committed and locally durable (docs/deviations.md, "Identity").
+    /// Marks this member as proven once the entry that binds it is committed and locally durable (docs/internals/protocols.md, "Identity").
     /// </summary>
     /// <remarks>
     /// <para>

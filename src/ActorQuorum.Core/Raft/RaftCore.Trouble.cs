@@ -1,7 +1,8 @@
 namespace ActorQuorum.Core.Raft;
 
 /// <content>
-/// Detects that this member cannot do its job (docs/deviations.md, "Members in trouble"). These checks are not part of the Raft paper.
+/// Detects that this member cannot do its job (docs/internals/protocols.md, "Members in trouble"). These checks are not part of the Raft
+/// paper.
 /// </content>
 internal sealed partial class RaftCore
 {

@@ -69,7 +69,7 @@ internal sealed record VotingOptions
 
     /// <summary>
     /// The drift rate of each clock that the lease tolerates. A master steps down up to one tick later, which lowers the safe rate
-    /// (docs/constant-election.md). Pausing a process is safe, because its clock keeps running. Suspending a machine is not.
+    /// (docs/internals/protocols.md). Pausing a process is safe, because its clock keeps running. Suspending a machine is not.
     /// </summary>
     public double DriftBound => (LostAfter - StopAfter) / (LostAfter + StopAfter);
 

@@ -100,7 +100,7 @@ internal sealed class HealthReport
                 Add(
                     Health.Good, "Are the missing members lost for good, with their disks?",
                     "Only then, turn a surviving node into a new cluster. This can lose acknowledged writes, "
-                    + "so read docs/guides/replace-a-lost-member.md#the-majority-is-lost first.");
+                    + "so read docs/operate/recovery.md#the-majority-is-lost first.");
             return (Health.Bad, "No quorum",
                 $"{ReadyVoters} of {Voters} voting members can be reached from here, and {QuorumSize} are needed. Clients cannot write. "
                 + "The cluster continues by itself when enough members are back.");

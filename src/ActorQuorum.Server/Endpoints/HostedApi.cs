@@ -184,7 +184,7 @@ internal sealed class HostedApi : IDisposable
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         api.WarnWhileOpen(
             OpenEndpoints.FindAddresses(_services, addresses),
-            "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/guides/embed-a-node.md)");
+            "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/dotnet/embed.md)");
         var port = client[(client.LastIndexOf(':') + 1)..];
         if (!hasOwnServer && client.Length > 0 && addresses.Count > 0
             && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))

@@ -72,7 +72,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         return new MoveLeaderResponse();
     }
 
-    /// <summary>Streams a snapshot of the node in ActorQuorum's own format (docs/storage.md, "A snapshot"), not etcd's.</summary>
+    /// <summary>Streams a snapshot of the node in ActorQuorum's own format (docs/internals/formats.md, "A snapshot"), not etcd's.</summary>
     public override async Task Snapshot(
         SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
     {

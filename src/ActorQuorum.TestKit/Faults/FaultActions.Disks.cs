@@ -112,7 +112,7 @@ internal sealed partial class FaultActions
             else if (offset + earlierBytes >= recordedLog.MarkedBytes)
             {
                 // Skip the fault, because corruption after the last sync mark is indistinguishable from an incomplete write
-                // (docs/storage.md). Even a low offset can be past that mark if the last batch is large.
+                // (docs/internals/storage.md). Even a low offset can be past that mark if the last batch is large.
                 return;
             }
         }
@@ -160,7 +160,7 @@ internal sealed partial class FaultActions
 
     /// <summary>
     /// Wipes the disk. A node whose configuration lists only itself would form a new cluster, so it is configured to join instead
-    /// (docs/deviations.md, "Identity").
+    /// (docs/internals/protocols.md, "Identity").
     /// </summary>
     private void LoseDisk(SimulatedNode node)
     {

@@ -41,7 +41,7 @@ internal sealed class OldCopyFault(
 
     /// <summary>
     /// Whether the node forgets no vote, and no entry that a majority needs. A new leader cannot tell an older copy from a member that is
-    /// behind, so no algorithm is safe beyond this limit (docs/deviations.md, "Members in trouble").
+    /// behind, so no algorithm is safe beyond this limit (docs/internals/protocols.md, "Members in trouble").
     /// </summary>
     private bool IsHarmlessToForget(DirectoryCopy copy) =>
         node.RecordedLog is { } log && log.State.Term == copy.State.Term && log.State.Vote == copy.State.Vote

@@ -8,7 +8,7 @@ using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Logs the events of a constant election, as listed in docs/reference/vote.md. Each line contains this node's name.
+/// Logs the events of a constant election (docs/start/elect-a-master.md). Each line contains this node's name.
 /// Refusals are throttled, because a refused node keeps retrying.
 /// </summary>
 internal sealed class VotingLog(ILogger logger, string self, LogThrottle throttle)

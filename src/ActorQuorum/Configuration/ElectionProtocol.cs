@@ -1,6 +1,6 @@
 namespace ActorQuorum.Configuration;
 
-/// <summary>The protocol that elects a leader (docs/guides/elect-a-master.md).</summary>
+/// <summary>The protocol that elects a leader (docs/start/elect-a-master.md).</summary>
 public enum ElectionProtocol
 {
     /// <summary>Raft, with known members and a replicated log.</summary>

@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Replaces the content of a data directory (docs/snapshots.md, "Eras"). The new era's log and snapshot are written next to the old
+/// Replaces the content of a data directory (docs/internals/storage.md, "Eras"). The new era's log and snapshot are written next to the old
 /// ones, and replacing the identity file switches to them atomically. A crash before that point leaves the old content intact.
 /// </summary>
 internal static class DataDirectoryReset

@@ -6,7 +6,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;
 
-/// <summary>The directories for the log, the snapshots and the values. Each era has its own (docs/snapshots.md, "Eras").</summary>
+/// <summary>The directories for the log, the snapshots and the values. Each era has its own (docs/internals/storage.md, "Eras").</summary>
 internal static class EraDirectories
 {
     private const string LogName = "log";

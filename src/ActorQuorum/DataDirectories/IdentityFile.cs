@@ -6,7 +6,7 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// The human-readable file that records which node a data directory belongs to (docs/storage.md, "Identity").
+/// The human-readable file that records which node a data directory belongs to (docs/internals/formats.md, "Identity").
 /// </summary>
 internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string MemberName, ulong Incarnation)
 {

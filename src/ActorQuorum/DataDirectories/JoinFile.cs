@@ -8,7 +8,7 @@ namespace ActorQuorum.DataDirectories;
 
 /// <summary>
 /// The human-readable file that records which cluster a node has joined, so that restarts do not need <c>--join</c>. It also lists the
-/// members to contact until the node's log contains the membership (docs/storage.md, "Joined").
+/// members to contact until the node's log contains the membership (docs/internals/formats.md, "Joined").
 /// </summary>
 internal static class JoinFile
 {

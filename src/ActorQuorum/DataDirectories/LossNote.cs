@@ -6,7 +6,7 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// The file in which a node that has lost its files tells its next start what happened (docs/storage.md, "Files that go away").
+/// The file in which a node that has lost its files tells its next start what happened (docs/internals/storage.md, "Files that go away").
 /// </summary>
 /// <param name="Path">The file: in the data directory, or next to it if the directory is gone.</param>
 /// <param name="Incarnation">The lost directory.</param>

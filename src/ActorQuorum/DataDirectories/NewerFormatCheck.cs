@@ -6,8 +6,8 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Searches the log and the snapshots for formats of a newer release (docs/storage.md, "Format versions"). It only reads, and runs before
-/// recovery or a reset can change a file. Damage is ignored, because recovery reports it and a reset must still be possible.
+/// Searches the log and the snapshots for formats of a newer release (docs/internals/formats.md, "Format versions"). It only reads, and
+/// runs before recovery or a reset can change a file. Damage is ignored, because recovery reports it and a reset must still be possible.
 /// </summary>
 internal static class NewerFormatCheck
 {

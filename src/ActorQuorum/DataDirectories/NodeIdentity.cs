@@ -33,7 +33,7 @@ internal static class NodeIdentity
 
     /// <summary>
     /// Returns the node's identity once its storage is open. If <c>aq solo</c> has turned the node into a new cluster, the cluster id and
-    /// the members come from storage instead of the configuration (docs/snapshots.md, "Eras").
+    /// the members come from storage instead of the configuration (docs/internals/storage.md, "Eras").
     /// </summary>
     public static ClusterIdentity FromStorage(ClusterIdentity configured, NodeStorage storage)
     {

@@ -82,8 +82,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         new(state, []) { Base = new(snapshot.Index, snapshot.Term, IsReset: false), Snapshot = snapshot };
 
     /// <summary>
-    /// Writes the state as a seed (docs/deviations.md, "Found a cluster on restored data"). The cluster id is a hash of the members'
-    /// names, the file and the resulting state, so only nodes that agree on all three can found a cluster together.
+    /// Writes the state as a seed (docs/internals/protocols.md, "Found a cluster on restored data"). The cluster id is a hash of the
+    /// members' names, the file and the resulting state, so only nodes that agree on all three can found a cluster together.
     /// </summary>
     private IdentityFile WriteSeed(KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
     {

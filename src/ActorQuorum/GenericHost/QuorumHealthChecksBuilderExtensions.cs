@@ -20,7 +20,7 @@ public static class QuorumHealthChecksBuilderExtensions
         builder.AddCheck<NodeHealthCheck>(name, failureStatus, tags ?? ["ready"]);
 
     /// <summary>Adds a check that is healthy only on the leader, for example to make a load balancer route requests to it.</summary>
-    /// <remarks>The check fails on all other nodes, so map it to a separate endpoint (docs/guides/embed-a-node.md).</remarks>
+    /// <remarks>The check fails on all other nodes, so map it to a separate endpoint (docs/dotnet/embed.md).</remarks>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="failureStatus">The status on the other nodes; null for <see cref="HealthStatus.Unhealthy"/>.</param>

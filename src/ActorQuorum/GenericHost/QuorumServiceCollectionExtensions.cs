@@ -10,7 +10,7 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds a node to a program that uses the .NET generic host.</summary>
 public static class QuorumServiceCollectionExtensions
 {
-    /// <summary>Adds a node configured by the <c>actorquorum</c> configuration section (docs/guides/embed-a-node.md).</summary>
+    /// <summary>Adds a node configured by the <c>actorquorum</c> configuration section (docs/dotnet/embed.md).</summary>
     /// <remarks>
     /// The node starts when it is first resolved or when the host starts, and it stops with the host.
     /// To use it, inject <see cref="QuorumNode"/> or <see cref="IQuorumNode"/>.
@@ -68,7 +68,7 @@ public static class QuorumServiceCollectionExtensions
     /// </para>
     /// <para>
     /// A service that ignores its token, or whose process was paused, may still be running when the next leader starts its instance.
-    /// Use the term as a fencing token to protect external systems (docs/guides/run-a-job-on-one-node.md).
+    /// Use the term as a fencing token to protect external systems (docs/dotnet/locks.md).
     /// </para>
     /// </remarks>
     /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>

@@ -1,6 +1,6 @@
 namespace ActorQuorum;
 
-/// <summary>A node that can change the members of its cluster (docs/reference/membership.md).</summary>
+/// <summary>A node that can change the members of its cluster (docs/operate/members.md).</summary>
 /// <remarks>
 /// A follower forwards each change to the leader, which makes one change at a time. Each method returns all members after the change was
 /// committed, or fails with a <see cref="QuorumException"/>.

@@ -11,7 +11,7 @@ namespace ActorQuorum.Node;
 /// <param name="HasMore">Whether more of the chosen keys are lost than one command can hold.</param>
 internal sealed record GivenUp(IReadOnlyList<LostKey> Keys, long RefusedIndex, bool HasMore);
 
-/// <summary>Lists the keys whose values a running node has lost, and gives them up (docs/values.md, "Give up lost values").</summary>
+/// <summary>Lists and gives up the values that a running node has lost (docs/operate/recovery.md, "Give up lost values").</summary>
 internal sealed class LostKeys(QuorumNode node, NodeSetup setup, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>

@@ -5,7 +5,7 @@ namespace ActorQuorum.NodeState;
 
 /// <summary>
 /// Combines the stored and the configured addresses of members into addresses that can be dialled. Both may contain wildcards such as
-/// 0.0.0.0, which only say where a node listens (docs/reference/addresses.md).
+/// 0.0.0.0, which only say where a node listens (docs/reference/configuration.md).
 /// </summary>
 /// <param name="self">This node, as configured.</param>
 /// <param name="configured">The members in the configuration, or those that this node found when it joined.</param>

@@ -17,7 +17,7 @@ internal static class TroubleText
     {
         MemberTrouble.DiskHung => "Check that disk. The member continues when the disk responds.",
         MemberTrouble.LostEntries =>
-            "It will copy the leader's data automatically, if the others have a majority (docs/guides/replace-a-lost-member.md).",
+            "It will copy the leader's data automatically, if the others have a majority (docs/operate/recovery.md).",
         MemberTrouble.Superseded => "It will copy the leader's data automatically.",
         _ => "",
     };

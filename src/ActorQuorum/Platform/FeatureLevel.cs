@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// The feature levels (docs/feature-levels.md). A cluster's level is stored in its log, and says which commands, formats and messages
-/// its members may use.
+/// The feature levels (docs/internals/state-machine.md). A cluster's level is stored in its log, and says which commands, formats and
+/// messages its members may use.
 /// </summary>
 internal static class FeatureLevel
 {

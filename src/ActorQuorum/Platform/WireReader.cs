@@ -1,8 +1,7 @@
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// Reads protobuf fields in place, unlike the generated parsers, which copy every byte field. The value of a put is therefore copied
-/// only once, from the network, and then shared by the log and the store. Malformed input does not throw: it sets
+/// Reads protobuf fields in place, unlike the generated parsers, which copy every byte field. Malformed input does not throw: it sets
 /// <see cref="IsDamaged"/>, and no more fields are returned.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)

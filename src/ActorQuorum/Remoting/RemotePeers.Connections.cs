@@ -57,7 +57,7 @@ internal sealed partial class RemotePeers
         if (!_throttle.Allows($"moved {peer.Id}", LogThrottle.ForeignPeriods)) return;
         _logger.LogWarning(
             "Member {Peer} reports the peer address {Reported}, but this node dials {Dialled}. "
-            + "If the member has moved, see docs/guides/move-a-cluster.md.",
+            + "If the member has moved, see docs/operate/members.md.",
             peer.Name, PeerGate.Sanitize(reported), dialled);
     }
 

@@ -6,8 +6,8 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// Writes the readable state of the store to a snapshot (docs/storage.md, "The key-value store's state"). Each key is followed by its
-/// versions, newest first. Compacted versions are omitted, even if they are still in memory.
+/// Writes the readable state of the store to a snapshot (docs/internals/formats.md, "The key-value store's state"). Each key is followed by
+/// its versions, newest first. Compacted versions are omitted, even if they are still in memory.
 /// </summary>
 /// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
 /// <param name="writes">The steps that write the write sessions and idempotency keys, or null if there have never been any.</param>

@@ -4,7 +4,7 @@ using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.StateMachine;
 
-/// <content>Gets past values that no member has any more (docs/values.md, "Damage").</content>
+/// <content>Gets past values that no member has any more (docs/internals/storage.md, "Damage").</content>
 internal sealed partial class KeyValueStore
 {
     private const int Unavailable = 14;

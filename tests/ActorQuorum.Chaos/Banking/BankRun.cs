@@ -4,7 +4,7 @@ using ActorQuorum.Chaos.Histories;
 
 namespace ActorQuorum.Chaos.Banking;
 
-/// <summary>Injects faults into samples/Bank while money is moving, and then checks every balance (docs/guides/build-a-bank.md).</summary>
+/// <summary>Injects faults into samples/Bank while money is moving, and then checks every balance (docs/internals/proof.md).</summary>
 internal sealed class BankRun(BankProcesses bank, BankClient client, Random random)
 {
     private const double LimitSeconds = 300;

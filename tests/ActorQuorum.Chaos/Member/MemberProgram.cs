@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Chaos.Member;
 
-/// <summary>One member of the Akka.Cluster. It follows docs/guides/protect-an-akka-cluster.md, and uses only the public API.</summary>
+/// <summary>One member of the Akka.Cluster. It follows docs/dotnet/akka-cluster.md, and uses only the public API.</summary>
 internal static class MemberProgram
 {
     public const int AkkaPort = 8111;

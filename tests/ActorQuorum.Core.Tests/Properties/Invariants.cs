@@ -6,7 +6,7 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Core.Tests.Properties;
 
 /// <summary>
-/// Checks the guarantees of Raft (figure 3) and of docs/deviations.md after every turn of every node. Throws if one is violated.
+/// Checks the guarantees of Raft (figure 3) and of docs/internals/protocols.md after every turn of every node. Throws if one is violated.
 /// </summary>
 internal sealed class Invariants
 {

@@ -5,7 +5,7 @@ namespace ActorQuorum.Core.Tests.TraceRunner;
 /// <summary>A trace command, with its 1-based line number and its expected output.</summary>
 internal sealed record TraceBlock(int Line, string Command, IReadOnlyList<string> Expected);
 
-/// <summary>A trace in the format of docs/traces.md.</summary>
+/// <summary>A trace in the format of traces/README.md.</summary>
 internal sealed class TraceFile
 {
     public const string Separator = "----";

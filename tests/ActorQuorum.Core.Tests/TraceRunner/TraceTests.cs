@@ -2,7 +2,7 @@ using System.Text;
 
 namespace ActorQuorum.Core.Tests.TraceRunner;
 
-/// <summary>Traces show the rules of Raft as commands and their output. docs/traces.md describes the format.</summary>
+/// <summary>Traces show the rules of Raft as commands and their output. traces/README.md describes the format.</summary>
 [Trait("Row", "RP-6")]
 public sealed class TraceTests
 {
@@ -65,7 +65,7 @@ public sealed class TraceTests
     [Fact]
     public void Every_command_is_documented_and_used_in_a_trace()
     {
-        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs", "traces.md"));
+        var manual = File.ReadAllText(Path.Combine(TraceFolder.Traces, "README.md"));
         var blocks = TraceFolder.Files().SelectMany(f => TraceFile.Parse(f, Read(f)).Blocks);
         var used = blocks.Select(b => TraceCommand.Parse(b.Command).Name).ToHashSet();
         foreach (var (name, (usage, _)) in TraceInterpreter.Commands)

@@ -17,8 +17,8 @@ public abstract class PageRunTests(ITestOutputHelper output)
     /// <summary>Splits the pages into two parts that take about the same time, because only classes run in parallel.</summary>
     public static TheoryData<string> GetPages(bool isFirstPart) =>
     [
-        .. Page.All.Where(page => page.Blocks.Any(block => block.Language == "csharp" || block.Commands.Any()))
-            .Select(page => page.Name).Where(name => (string.CompareOrdinal(name, "docs/guides/s") < 0) == isFirstPart),
+        .. Page.All.SelectMany(page => page.Blocks).Where(block => block.Language == "csharp" || block.Commands.Any())
+            .Select(block => block.Run).Distinct().Where(name => (string.CompareOrdinal(name, "docs/operate/r") < 0) == isFirstPart),
     ];
 
     private async Task RunAsync(string name)
@@ -27,7 +27,7 @@ public abstract class PageRunTests(ITestOutputHelper output)
         var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
         Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
         using var folder = new ScratchFolder();
-        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "steps"), ExtractSteps(new Page(name), folder));
+        await File.WriteAllLinesAsync(Path.Combine(folder.Path, "steps"), ExtractSteps(name, folder));
         var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
 
         var run = await CliProcess.RunAsync(
@@ -38,13 +38,13 @@ public abstract class PageRunTests(ITestOutputHelper output)
     }
 
     /// <summary>Saves each block to a file such as <c>hocon-1</c>, and returns a shell line for each command and program.</summary>
-    private static List<string> ExtractSteps(Page page, ScratchFolder folder)
+    private static List<string> ExtractSteps(string run, ScratchFolder folder)
     {
         List<string> steps = [];
         Dictionary<string, int> counts = [];
 
         // A snippet that is copied from a test runs as part of that test.
-        foreach (var block in page.Blocks.Where(block => block.Source.Length == 0))
+        foreach (var block in new Page(run.Split('#')[0]).Blocks.Where(block => block.Run == run && block.Source.Length == 0))
         {
             counts[block.Language] = counts.GetValueOrDefault(block.Language) + 1;
             var name = $"{block.Language}-{counts[block.Language]}";

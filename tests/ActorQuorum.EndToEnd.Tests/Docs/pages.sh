@@ -1,5 +1,6 @@
 # The setup that each page describes in its text, and the steps that need special handling. run-page.sh defines the functions.
 # Every other step, on every page, runs as written and must succeed. csharp-2 is the second C# block of the page.
+# A comment <!-- run: NAME --> begins a part that runs on its own, as PAGE#NAME. Its blocks are counted from 1.
 
 write_n4_conf() {
   echo 'actorquorum { node.name = n4, cluster { id = local, members.n4 { peer = "127.0.0.1:7104", client = "127.0.0.1:2394" } } }' >n4.conf
@@ -21,45 +22,15 @@ case $page in
     run csharp-1 'hello, from the Leader' ;;
   CONTRIBUTING.md)
     skip '--seeds' 'it takes minutes' ;;
-  docs/cluster-proof.md)
-    skip 'dotnet publish' 'it changes the clone'
-    skip 'long artifacts' 'it takes half an hour, and ChaosRunTests covers it' ;;
-  docs/guides/back-up-and-restore.md)
-    sed -i '/n[13] {/d' cluster.conf
-    nodes n2
-    before 'snapshot restore'
-    stop n2
-    cp config/cluster.conf .
-    start 'aq run' n1 '→ Leader'
-    stop n1
-    rm -r data
-    run --all-members 'Its members are: n1, n2, n3'
-    for name in n2 n3; do aq snapshot restore backup.snap -c $name.conf --all-members; done
-    nodes n1 n2 n3 ;;
-  docs/guides/build-a-bank.md)
-    replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
-    start Bank.dll bank 'n3 is starting'
-    replace '--retry 20' '--retry 100 --retry-delay 1 --retry-all-errors'
-    run 5001 accepted
-    run 5002 accepted
-    run 5003 '"balance":700'
-    eventually transfer_answers 409 'rent-may?to=bob&amount=1'
-    eventually transfer_answers 422 'car?to=bob&amount=701'
-    eventually transfer_answers 400 'gift?to=bob&amount=-1'
-    skip 'bank-run' 'it takes minutes, and BankTests covers it' ;;
-  docs/guides/change-the-members.md)
-    cp hocon-1 n4.conf
-    steady_leader cluster.conf n4.conf
-    one_node
-    start 'aq run' n4 'follows|is the leader'
-    eventually has_no_learner
-    run 'member remove' ;;
-  docs/reference/configuration-sources.md)
-    run 'aq config check' 'variable ACTORQUORUM__CLUSTER__ID'
-    start 'aq run' n1 'serving clients' ;;
-  docs/guides/deploy.md)
-    while ((next < ${#steps[@]})); do skip '' 'it would change this machine, and the tests in Deployment cover it'; done ;;
-  docs/guides/elect-a-master.md)
+  docs/start/cluster.md)
+    cp hocon-1 cluster.conf
+    steady_leader cluster.conf
+    run 'aq certs'
+    add_printed_tls_settings
+    for name in n2 n3; do spawn $name "aq run -c cluster.conf -n $name"; done
+    start 'aq run' n1 'serving clients'
+    ready n1 n2 n3 ;;
+  docs/start/elect-a-master.md)
     stub take-address.sh drop-address.sh
     start 'aq vote -m' first 'is running'
     stop first
@@ -67,40 +38,14 @@ case $page in
     start '-n A' A 'is running'
     start '-n B' B 'using port 8081'
     start '-n C' C 'as new master'
-    stop C
-    start '-n C' C 'using port 8082'
     stop A B C
     start '-n db1' db1 'is running' ;;
-  docs/guides/embed-a-node.md)
-    start csharp-4 app 'Application started'
-    stop app
-    start csharp-5 app 'Application started'
-    stop app
-    replace 'dotnet run' 'dotnet csharp-5.dll'
-    start '--urls' app 'listening on: http://127.0.0.1:5000'
-    stop app
-    rm -r data
-    cp json-1 appsettings.json
-    start csharp-6 app 'Application started'
-    eventually curl 127.0.0.1:5000/leader
-    run /ready Healthy
-    run /v3/kv/range aGVsbG8=
-    delete_all() { curl -s -o /dev/null -w '%{http_code}' -H 'Host: 127.0.0.1:2391' "$1" -d '{"key":"AA==","range_end":"AA=="}' || true; }
-    [ "$(delete_all 127.0.0.1:5000/v3/kv/deleterange)" = 404 ] || fail 'the web port serves the API'
-    stop app
-    HOME=$PWD start csharp-7 app 'Application started'
-    for path in v3 quorum/v3; do
-      [[ $(delete_all 127.0.0.1:5000/$path/kv/deleterange) == @(302|401) ]] || fail "/$path needs no authorization"
-    done
-    start csharp-8 akka Leader ;;
-  docs/guides/form-an-akka-cluster.md)
-    start csharp-1 app 'this process is a member'
-    stop app
-    one_node
-    start csharp-2 client 'this process is a member, and finds' ;;
-  docs/guides/monitor-a-cluster.md | docs/guides/use-a-lock.md | docs/reference/etcd-api.md)
-    one_node ;;
-  docs/guides/move-from-etcd.md)
+  docs/start/elect-a-master.md#scripts)
+    stub arping
+    install sh-1 vip.sh
+    start 'aq vote' vote 'as new master'
+    eventually sh -c 'ip address | grep 10.0.0.100' ;;
+  docs/start/from-etcd.md)
     command -v etcd >/dev/null || { echo 'skip (etcd is not installed): the whole page'; exit; }
     spawn etcd 'etcd --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379'
     eventually etcdctl put greeting hello
@@ -110,7 +55,56 @@ case $page in
     run 'snapshot status' 'keys +1'
     for name in n1 n2 n3; do start "aq run -c $name" $name 'serving clients'; done
     eventually sh -c 'etcdctl --endpoints 127.0.0.1:2393 get greeting | grep hello' ;;
-  docs/guides/move-a-cluster.md)
+  docs/dotnet/akka-cluster.md)
+    start csharp-1 app 'cart-7 has a book'
+    stop app
+    one_node
+    start csharp-2 client 'this process writes the report'
+    await client 'this process is a member, and finds' ;;
+  docs/dotnet/embed.md)
+    start csharp-3 app 'Application started'
+    stop app
+    rm -r data
+    cp json-1 appsettings.json
+    start csharp-4 app 'Application started'
+    eventually curl 127.0.0.1:5000/leader
+    run /ready Healthy
+    run /v3/kv/range aGVsbG8=
+    delete_all() { curl -s -o /dev/null -w '%{http_code}' -H 'Host: 127.0.0.1:2391' "$1" -d '{"key":"AA==","range_end":"AA=="}' || true; }
+    [ "$(delete_all 127.0.0.1:5000/v3/kv/deleterange)" = 404 ] || fail 'the web port serves the API'
+    stop app
+    HOME=$PWD start csharp-5 app 'Application started'
+    for path in v3 quorum/v3; do
+      [[ $(delete_all 127.0.0.1:5000/$path/kv/deleterange) == @(302|401) ]] || fail "/$path needs no authorization"
+    done
+    start csharp-6 akka Leader ;;
+  docs/dotnet/locks.md)
+    one_node
+    start csharp-3 app 'a report of term' ;;
+  docs/dotnet/persistence.md)
+    replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
+    start Bank.dll bank 'n3 is starting'
+    replace '--retry 20' '--retry 100 --retry-delay 1 --retry-all-errors'
+    run 5001 accepted
+    run 5002 accepted
+    run 5003 '"balance":700'
+    eventually transfer_answers 409 'rent-may?to=bob&amount=1'
+    eventually transfer_answers 422 'car?to=bob&amount=701'
+    eventually transfer_answers 400 'gift?to=bob&amount=-1' ;;
+  docs/dotnet/store.md)
+    one_node
+    run csharp-1 hello
+    start csharp-3 watch 'jobs/1 = new' ;;
+  docs/operate/deploy.md)
+    while ((next < ${#steps[@]})); do skip '' 'it would change this machine, and the tests in Deployment cover it'; done ;;
+  docs/operate/members.md)
+    cp hocon-1 n4.conf
+    steady_leader cluster.conf n4.conf
+    one_node
+    start 'aq run' n4 'follows|is the leader'
+    eventually has_no_learner
+    run 'member remove' ;;
+  docs/operate/members.md#move)
     sed -i -E 's/127.0.0.1:(710|239)([123])/10.0.0.\2:\11/g' cluster.conf
     echo 'actorquorum.election.timeout = 1s' >>cluster.conf
     aq certs -c cluster.conf >step.log
@@ -141,13 +135,22 @@ case $page in
     sed -i /peers.dial/d cluster.conf
     nodes n1 n3
     eventually sh -c 'aq get greeting | grep hello' ;;
-  docs/guides/protect-an-akka-cluster.md)
-    skip csharp-1 'SampleTests runs the same code on three nodes'
-    start csharp-2 app 'cart-7 has a book'
-    stop app
+  docs/operate/monitor.md)
     one_node
-    run csharp-3 'writes the report' ;;
-  docs/guides/replace-a-lost-member.md)
+    start curl overview '"n1"' ;;
+  docs/operate/recovery.md)
+    sed -i '/n[13] {/d' cluster.conf
+    nodes n2
+    before 'snapshot restore'
+    stop n2
+    cp config/cluster.conf .
+    start 'aq run' n1 '→ Leader'
+    stop n1
+    rm -r data
+    run --all-members 'Its members are: n1, n2, n3'
+    for name in n2 n3; do aq snapshot restore backup.snap -c $name.conf --all-members; done
+    nodes n1 n2 n3 ;;
+  docs/operate/recovery.md#replace)
     write_n4_conf
     steady_leader cluster.conf n4.conf
     nodes n1 n2 n3
@@ -169,34 +172,13 @@ case $page in
     eventually can_write
     confirm 'aq reset'
     start 'aq run -c n2.conf' n2 'follows n1|n1 is the leader' ;;
-  docs/guides/run-a-job-on-one-node.md)
-    start csharp-1 app 'a report of term' ;;
-  docs/guides/run-a-script-on-the-leader.md)
-    stub arping
-    install sh-1 vip.sh
-    start 'aq vote' vote 'as new master'
-    eventually sh -c 'ip address | grep 10.0.0.100' ;;
-  docs/guides/secure-a-cluster.md)
+  docs/operate/security.md)
     run 'aq certs'
     add_printed_tls_settings
     one_node
     before 'user add root'
     run 'user add root' <<<secret
     fails 'aq put color' 'permission denied' ;;
-  docs/guides/start-a-cluster.md)
-    cp hocon-1 cluster.conf
-    steady_leader cluster.conf
-    run 'aq certs'
-    add_printed_tls_settings
-    for name in n2 n3; do spawn $name "aq run -c cluster.conf -n $name"; done
-    start 'aq run' n1 'serving clients'
-    ready n1 n2 n3 ;;
-  docs/guides/store-and-watch-data.md)
-    one_node
-    run csharp-1 hello
-    start csharp-3 watch 'jobs/1 = new' ;;
-  docs/proof.md)
-    skip Fuzz.Tests 'it needs a release build and takes minutes' ;;
   docs/reference/command-line.md)
     stub backup.sh
     start 'aq cluster' cluster '→ Leader'
@@ -213,33 +195,25 @@ case $page in
     run 'lease grant'
     replace 32695410dcc0ca06 "$(cut -d ' ' -f 2 step.log)"
     start keep-alive lease keepalived
-    start 'aq elect' elect host7:9000
-    skip 'aq solo' 'it would break up the cluster, and SoloTests covers it'
-    run 'aq certs -c'
-    rm -r certs
-    skip 'aq bench' 'it would slow down other tests, and BenchTests covers it' ;;
+    start 'aq elect' elect host7:9000 ;;
   docs/reference/configuration.md)
-    echo 'actorquorum { election.protocol = constant, peers.insecure = true }' >>cluster.conf
-    touch app.conf ;;
-  docs/reference/key-value-store.md)
-    skip 'aq compact' 'it needs 1,000 revisions' ;;
-  docs/reference/security.md)
+    run 'aq config check' 'variable ACTORQUORUM__CLUSTER__ID'
+    start 'aq run' n1 'serving clients' ;;
+  docs/reference/etcd-api.md)
     one_node
     echo 'resolve quorum.example:2391:127.0.0.1' >>.curlrc
-    fails curl 'does not know the host name' ;;
-  docs/reference/users.md)
-    one_node
+    fails quorum.example 'does not know the host name'
     for words in 'user add '{root:secret,alice:apple} 'user grant-role '{root,alice}' root' 'auth enable'; do
       etcdctl --endpoints 127.0.0.1:2391 $words
     done
     run authenticate
     replace 'mU3v…' "$(grep -oP '"token": *"\K[^"]+' step.log)" ;;
-  docs/reference/web-page.md)
-    one_node
-    replace csharp-1.dll 'csharp-1.dll --actorquorum:{node:name=a,cluster:id=a,cluster:members:a:{peer=127.0.0.1:1,client=127.0.0.1:2}}'
-    start csharp-1 app 'Application started'
-    start curl overview '"n1"' ;;
-  docs/simulator.md)
+  docs/internals/proof.md)
+    skip Fuzz.Tests 'it needs a release build and takes minutes'
+    skip 'dotnet publish' 'it changes the clone'
+    skip 'long artifacts' 'it takes half an hour, and ChaosRunTests covers it'
+    skip 'bank-run' 'it takes minutes, and BankTests covers it' ;;
+  docs/internals/simulator.md)
     skip 1..1000 'it takes minutes'
     stub xdg-open
     start --view view 127.0.0.1:7100

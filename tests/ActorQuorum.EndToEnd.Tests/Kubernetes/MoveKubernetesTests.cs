@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Kubernetes;
 
-/// <summary>Kubernetes moves from etcd to ActorQuorum (docs/guides/move-from-etcd.md).</summary>
+/// <summary>Kubernetes moves from etcd to ActorQuorum (docs/start/from-etcd.md).</summary>
 [Trait("Needs", "conda")]
 public sealed class MoveKubernetesTests
 {

@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Patroni;
 
-/// <summary>High availability of PostgreSQL with Patroni and ActorQuorum (docs/guides/run-patroni.md).</summary>
+/// <summary>High availability of PostgreSQL with Patroni and ActorQuorum (docs/start/from-etcd.md).</summary>
 public sealed class PatroniTests(ITestOutputHelper output)
 {
     private const int Rows = 200;

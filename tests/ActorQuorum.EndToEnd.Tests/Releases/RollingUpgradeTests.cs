@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Releases;
 
-/// <summary>Follows docs/guides/upgrade.md with the real build of an earlier release.</summary>
+/// <summary>Follows docs/operate/upgrade.md with the real build of an earlier release.</summary>
 public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int EntriesPerSnapshot = 60;

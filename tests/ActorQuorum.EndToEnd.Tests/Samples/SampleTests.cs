@@ -90,10 +90,6 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task An_Akka_cluster_that_survives_a_partition()
     {
-        var code = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "samples", "AkkaCluster", "Program.cs"));
-        var guide = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "docs", "guides", "protect-an-akka-cluster.md"));
-        guide.ShouldContain($"```csharp\n{code}```");
-
         var file = ClusterFile(3);
         var ports = FreePorts.BasePort();
 

@@ -84,7 +84,7 @@ internal static class FileTargets
         yield return "{ \"json\": [true, null, -1.5e3, \"\\u00e4\\n\"], \"nested\": {\"a\": {\"b\": {}}} }"u8.ToArray();
     }
 
-    /// <summary>Sets the checksums of the header and of all records (docs/storage.md).</summary>
+    /// <summary>Sets the checksums of the header and of all records (docs/internals/formats.md).</summary>
     private static void RepairLog(byte[] bytes)
     {
         if (bytes.Length < SegmentHeader.SizeBytes) return;
@@ -101,7 +101,7 @@ internal static class FileTargets
         }
     }
 
-    /// <summary>Sets the checksums of the header and of all blocks (docs/storage.md).</summary>
+    /// <summary>Sets the checksums of the header and of all blocks (docs/internals/formats.md).</summary>
     private static void RepairSnapshot(byte[] bytes)
     {
         if (bytes.Length < SnapshotHeader.FixedBytes) return;

@@ -3,7 +3,7 @@ using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.TestKit.Tests.Recording;
 
-/// <summary>Tests the recorded runs shown on each node's web page. docs/simulator.md explains how to regenerate them.</summary>
+/// <summary>Tests the recorded runs shown on each node's web page. docs/internals/simulator.md explains how to regenerate them.</summary>
 public sealed class LessonTests
 {
     private const string RewriteVariable = "ACTORQUORUM_REWRITE_LESSONS";

@@ -5,7 +5,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 
 /// <summary>
 /// Seeds that once failed, with the settings used at the time. Their runs have changed since then, so they may no longer reach their
-/// bugs. docs/proof.md lists the tests that fail if a bug in the product returns.
+/// bugs. docs/internals/proof.md lists the tests that fail if a bug in the product returns.
 /// </summary>
 public sealed class PastSeedTests
 {

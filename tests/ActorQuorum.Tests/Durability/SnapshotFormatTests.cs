@@ -7,7 +7,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Durability;
 
-/// <summary>Checks the snapshot format against docs/storage.md, and that every kind of damage is detected.</summary>
+/// <summary>Checks the snapshot format against docs/internals/formats.md, and that every kind of damage is detected.</summary>
 [Trait("Row", "RP-8")]
 public sealed class SnapshotFormatTests
 {

@@ -5,11 +5,11 @@ namespace ActorQuorum.Tests.Common;
 /// <summary>A Markdown page, identified by its path relative to the repository root.</summary>
 internal sealed partial record Page(string Name)
 {
-    /// <summary>The documentation, the pages in the repository root, the GitHub templates and the package README.</summary>
+    /// <summary>The documentation, the pages in the repository root, the GitHub templates and two more READMEs.</summary>
     public static IReadOnlyList<Page> All { get; } =
     [
         .. Directory.EnumerateFiles(Repository.Root, "*.md")
-            .Concat(((string[])["docs", ".github", "src/Package"]).SelectMany(folder => FilesIn(folder)))
+            .Concat(((string[])["docs", ".github", "src/Package", "tests/ActorQuorum.Core.Tests/traces"]).SelectMany(FilesIn))
             .Select(file => new Page(Path.GetRelativePath(Repository.Root, file).Replace('\\', '/')))
             .OrderBy(page => page.Name, StringComparer.Ordinal),
     ];
@@ -23,10 +23,11 @@ internal sealed partial record Page(string Name)
         get
         {
             CodeBlock? block = null;
-            var number = 0;
+            var (number, run) = (0, Name);
             foreach (var line in File.ReadLines(FullPath))
             {
                 number++;
+                if (RunStart().Match(line) is { Success: true } start) run = $"{Name}#{start.Groups["name"]}";
                 if (Fence().Match(line) is not { Success: true } fence)
                 {
                     block?.Lines.Add(line.Length > block.Indent ? line[block.Indent..] : "");
@@ -36,6 +37,7 @@ internal sealed partial record Page(string Name)
                     block = new($"{Name}:{number}", fence.Groups["language"].Value, fence.Groups["indent"].Length, [])
                     {
                         Source = fence.Groups["source"].Value,
+                        Run = run,
                     };
                 }
                 else
@@ -72,6 +74,9 @@ internal sealed partial record Page(string Name)
     [GeneratedRegex(@"^(?<indent> *)```(?<language>\w*)( source=(?<source>\S+))?")]
     private static partial Regex Fence();
 
+    [GeneratedRegex(@"^<!-- run: (?<name>\w+) -->$")]
+    private static partial Regex RunStart();
+
     [GeneratedRegex("^ *```.*?^ *```", RegexOptions.Multiline | RegexOptions.Singleline)]
     private static partial Regex CodeBlocks();
 
@@ -87,6 +92,9 @@ internal sealed record CodeBlock(string Place, string Language, int Indent, List
 {
     /// <summary>The file that the block was copied from, given as <c>source=PATH</c> after the language; otherwise empty.</summary>
     public string Source { get; init; } = "";
+
+    /// <summary>Blocks with the same value run together: the page's name, and <c>#NAME</c> after a comment <c>run: NAME</c>.</summary>
+    public string Run { get; init; } = "";
 
     public string Text => string.Join('\n', Lines) + "\n";
 

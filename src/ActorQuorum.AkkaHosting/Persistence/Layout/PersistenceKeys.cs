@@ -6,7 +6,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Layout;
 
-/// <summary>Builds the keys of one plugin instance. docs/reference/persistence-format.md describes them.</summary>
+/// <summary>Builds the keys of one plugin instance. docs/internals/formats.md describes them.</summary>
 internal sealed class PersistenceKeys
 {
     private readonly byte[] _root;

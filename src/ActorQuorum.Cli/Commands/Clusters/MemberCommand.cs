@@ -6,7 +6,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
-/// <summary><c>member</c>: changes the members of a cluster by joint consensus (docs/reference/membership.md).</summary>
+/// <summary><c>member</c>: changes the members of a cluster by joint consensus (docs/operate/members.md).</summary>
 internal static class MemberCommand
 {
     public static Command Build() => new DocumentedCommand(

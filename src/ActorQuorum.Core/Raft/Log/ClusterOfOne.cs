@@ -3,8 +3,8 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// Turns a member into a single-node cluster by rewriting its disk, without consulting other members (docs/deviations.md, "Identity").
-/// This is safe only because members of the old cluster ignore messages with the new cluster id.
+/// Turns a member into a single-node cluster by rewriting its disk, without consulting other members (docs/internals/protocols.md,
+/// "Identity"). This is safe only because members of the old cluster ignore messages with the new cluster id.
 /// </summary>
 internal static class ClusterOfOne
 {

@@ -6,7 +6,7 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <summary>State that must be durable before a dependent message is sent (Raft figure 2, "persistent state").</summary>
 /// <param name="Term">The latest known term.</param>
 /// <param name="Vote">The member that this node voted for in <paramref name="Term"/>, or none.</param>
-/// <param name="Proven">Whether this node can vote, because the cluster has accepted its data directory (docs/deviations.md).</param>
+/// <param name="Proven">Whether this node can vote, because the cluster has accepted its directory (docs/internals/protocols.md).</param>
 /// <param name="Founding">The founding members and the ids of their data directories; empty until this node knows all of them.</param>
 internal sealed record HardState(long Term, MemberId Vote, bool Proven, ImmutableArray<Voter> Founding)
 {

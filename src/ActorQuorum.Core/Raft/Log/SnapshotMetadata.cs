@@ -11,7 +11,7 @@ namespace ActorQuorum.Core.Raft.Log;
 /// <param name="Membership">The latest configuration up to <paramref name="Index"/>.</param>
 /// <param name="Founding">
 /// The founding members: the voters in the log's first configuration, or the single member left by <see cref="ClusterOfOne"/>
-/// (docs/deviations.md, "Identity").
+/// (docs/internals/protocols.md, "Identity").
 /// </param>
 internal sealed record SnapshotMetadata(long Index, long Term, Membership Membership, ImmutableArray<Voter> Founding)
 {

@@ -1,4 +1,4 @@
-// Operator actions. Each asks for confirmation. docs/reference/security.md lists the required permissions.
+// Operator actions. Each asks for confirmation. docs/operate/security.md lists the required permissions.
 import {ApiError, call, fromBase64, stream} from './api.js';
 import {confirm, element} from './dom.js';
 import {explain, isDenied} from './errors.js';

@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// Searches for a linearization by placing operations in sequence, one at a time. The search tries every possible next operation,
 /// depth first (Wing and Gong 1993), and never visits a configuration twice (Lowe 2017). An operation can be next if no other
 /// unplaced operation returned before its call. Operations with an unknown outcome are tried last, and need not be placed.
-/// docs/linearizability.md proves that the pruning is sound.
+/// docs/internals/simulator.md proves that the pruning is sound.
 /// </summary>
 internal sealed class Search<TState, TInput, TOutput>
     where TInput : notnull

@@ -9,8 +9,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Checks once a second that the node's files are still there (docs/storage.md, "Files that go away"). It runs on the thread that deletes
-/// files, so it never mistakes the node's own work for a loss.
+/// Checks once a second that the node's files are still there (docs/internals/storage.md, "Files that go away"). It runs on the thread that
+/// deletes files, so it never mistakes the node's own work for a loss.
 /// </summary>
 internal sealed class FileWatch
 {

@@ -6,7 +6,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Snapshots;
 
-/// <summary>Writes new values, and connects the classes that reclaim, check and heal the value files (docs/values.md).</summary>
+/// <summary>Writes new values, and connects the classes that reclaim, check and heal the value files (docs/internals/storage.md).</summary>
 internal sealed class ValueKeeper
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Carries out the commands that refuse an earlier entry (docs/values.md, "How members agree"). A node takes no snapshot between the two
-/// entries. So a state from between them that this process has not made itself comes from a member that applied the refused entry.
+/// Carries out the commands that refuse an earlier entry (docs/internals/storage.md, "How members agree"). A node takes no snapshot between
+/// the two entries. So a state from between them that this process has not made itself comes from a member that applied the refused entry.
 /// </summary>
 internal sealed class GiveUpDecisions(NodeContext context, NodeSetup node, SnapshotTrigger snapshots)
 {

@@ -5,7 +5,7 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
 /// <summary>
-/// The newer of the two meta pages that begin a bbolt database, the file format of etcd (docs/storage.md, "A snapshot of etcd").
+/// The newer of the two meta pages that begin a bbolt database, the file format of etcd (docs/internals/formats.md, "A snapshot of etcd").
 /// </summary>
 /// <param name="PageBytes">The size of a page.</param>
 /// <param name="Root">The root page of the tree that lists the buckets.</param>

@@ -12,7 +12,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
-/// <summary>Reads a snapshot of etcd: a bbolt database, followed by its hash (docs/storage.md, "A snapshot of etcd").</summary>
+/// <summary>Reads a snapshot of etcd: a bbolt database, followed by its hash (docs/internals/formats.md, "A snapshot of etcd").</summary>
 internal sealed class EtcdSnapshotReader
 {
     private const int SectorBytes = 512;

@@ -3,8 +3,8 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Reads the log at startup (docs/storage.md, "Recovery"). All records that a <see cref="SyncMark"/> reports as flushed must be intact.
-/// Later records are kept up to the first damaged record, and are flushed again before use.
+/// Reads the log at startup (docs/internals/storage.md, "Recovery"). All records that a <see cref="SyncMark"/> reports as flushed must be
+/// intact. Later records are kept up to the first damaged record, and are flushed again before use.
 /// </summary>
 internal sealed class LogRecovery(IFileSystem files, string directory, WriteAheadLogOptions options)
 {

@@ -29,7 +29,7 @@ internal enum RecordKind
     LevelEntry = 7,
 }
 
-/// <summary>A record in a segment: length, CRC, kind, group, payload (docs/storage.md, "Record").</summary>
+/// <summary>A record in a segment: length, CRC, kind, group, payload (docs/internals/formats.md, "Record").</summary>
 internal readonly ref struct Record
 {
     /// <summary>The size of the length and CRC fields, which are not included in the stored length.</summary>

@@ -5,7 +5,7 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// Decodes the payloads written by <see cref="RecordBuffer"/> (docs/storage.md, "Payloads"). A malformed payload yields null.
+/// Decodes the payloads written by <see cref="RecordBuffer"/> (docs/internals/formats.md, "Payloads"). A malformed payload yields null.
 /// </summary>
 internal static class RecordPayload
 {

@@ -4,7 +4,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>The first 64 bytes of a segment (docs/storage.md, "Segment header").</summary>
+/// <summary>The first 64 bytes of a segment (docs/internals/formats.md, "Segment header").</summary>
 /// <param name="ClusterId">The cluster the log belongs to.</param>
 /// <param name="Member">The member the log belongs to.</param>
 /// <param name="Incarnation">The data directory the log belongs to.</param>

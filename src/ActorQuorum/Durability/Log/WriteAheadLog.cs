@@ -6,7 +6,7 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Log;
 
 /// <summary>
-/// The segmented, append-only write-ahead log shared by a node's Raft groups (docs/storage.md). This class is not thread-safe.
+/// The segmented, append-only write-ahead log shared by a node's Raft groups (docs/internals/storage.md). This class is not thread-safe.
 /// </summary>
 internal sealed partial class WriteAheadLog : ILogStore
 {

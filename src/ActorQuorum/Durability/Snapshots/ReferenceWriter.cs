@@ -14,8 +14,8 @@ internal sealed class SnapshotReferences
 }
 
 /// <summary>
-/// Writes a state in which values are replaced by references (docs/storage.md, "References"). The state is cut into runs. Each has a
-/// length, bytes of the state, and possibly the reference to the value that follows them. So the values can be put back without
+/// Writes a state in which values are replaced by references (docs/internals/formats.md, "References"). The state is cut into runs. Each
+/// has a length, bytes of the state, and possibly the reference to the value that follows them. So the values can be put back without
 /// understanding the state.
 /// </summary>
 internal sealed class ReferenceWriter(ISnapshotSink inner) : ISnapshotSink

@@ -6,8 +6,8 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Snapshots;
 
 /// <summary>
-/// Manages the snapshots in a data directory (docs/storage.md, "A snapshot"). A file gets its final name only when it is complete and
-/// durable. Only the newest snapshot is used, and older snapshots are deleted once they have no readers.
+/// Manages the snapshots in a data directory (docs/internals/formats.md, "A snapshot"). A file gets its final name only when it is complete
+/// and durable. Only the newest snapshot is used, and older snapshots are deleted once they have no readers.
 /// </summary>
 internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong clusterId, ValueStore? values = null)
 {

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>The constants of the snapshot format (docs/storage.md, "A snapshot").</summary>
+/// <summary>The constants of the snapshot format (docs/internals/formats.md, "A snapshot").</summary>
 internal static class SnapshotFormat
 {
     /// <summary>The size of a block's length and CRC.</summary>

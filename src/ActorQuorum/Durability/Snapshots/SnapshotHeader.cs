@@ -5,7 +5,7 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>The header of a snapshot file (docs/storage.md, "A snapshot").</summary>
+/// <summary>The header of a snapshot file (docs/internals/formats.md, "A snapshot").</summary>
 /// <param name="ClusterId">The id of the cluster.</param>
 /// <param name="Group">The Raft group.</param>
 /// <param name="Metadata">The last entry in the snapshot, and the membership at that entry.</param>

@@ -47,8 +47,8 @@ internal sealed class ValueFile(int number)
 }
 
 /// <summary>
-/// The files that hold values (docs/storage.md, "Values"). A file is a sequence of values and nothing else, and is only appended to.
-/// One thread creates and deletes files, and any thread can read them. Only a bounded number of them is open.
+/// The files that hold values (docs/internals/storage.md, "Values"). A file is a sequence of values and nothing else, and is only appended
+/// to. One thread creates and deletes files, and any thread can read them. Only a bounded number of them is open.
 /// </summary>
 internal sealed class ValueFiles : IDisposable
 {

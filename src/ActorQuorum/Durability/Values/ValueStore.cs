@@ -3,8 +3,8 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// The values of a node that are too large to stay in memory (docs/values.md). The log remains the source of truth: a value must be
-/// durable here only before a snapshot refers to it. Any thread can read. Only the snapshots' disk thread writes.
+/// The values of a node that are too large to stay in memory (docs/internals/storage.md). The log remains the source of truth: a value must
+/// be durable here only before a snapshot refers to it. Any thread can read. Only the snapshots' disk thread writes.
 /// </summary>
 internal sealed class ValueStore : ValueSource, IDisposable
 {

@@ -9,8 +9,8 @@ using ActorQuorum.StateMachine.Requests;
 namespace ActorQuorum.Duties.Alarms;
 
 /// <summary>
-/// Keeps the store small enough for the smallest disk of the cluster (docs/values.md, "The size of the disk"). Each member tells all others
-/// its <see cref="DiskGauge.LimitBytes"/>, so that a later leader also knows the limit of a member that is down.
+/// Keeps the store small enough for the smallest disk of the cluster (docs/operate/sizing.md, "The size of the disk"). Each member tells
+/// all others its <see cref="DiskGauge.LimitBytes"/>, so that a later leader also knows the limit of a member that is down.
 /// </summary>
 internal sealed class DiskLimits(DutyContext context)
 {

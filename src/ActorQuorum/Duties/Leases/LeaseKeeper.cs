@@ -9,7 +9,7 @@ using ActorQuorum.StateMachine.Requests;
 namespace ActorQuorum.Duties.Leases;
 
 /// <summary>
-/// Expires leases, and answers keep-alives, on the leader. docs/state-machine.md explains why a lease never expires early.
+/// Expires leases, and answers keep-alives, on the leader. docs/internals/state-machine.md explains why a lease never expires early.
 /// </summary>
 /// <param name="context">The node.</param>
 /// <param name="hasRoom">Whether the members have room for entries that are not essential.</param>

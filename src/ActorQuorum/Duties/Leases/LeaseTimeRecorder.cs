@@ -4,7 +4,7 @@ namespace ActorQuorum.Duties.Leases;
 
 /// <summary>
 /// Decides when a leader writes the remaining time of idle leases to the log, and when it erases that time for a renewal. Without
-/// these records, a lease would never expire while leaders change more often than its TTL (docs/state-machine.md).
+/// these records, a lease would never expire while leaders change more often than its TTL (docs/internals/state-machine.md).
 /// </summary>
 internal sealed class LeaseTimeRecorder
 {

@@ -100,7 +100,7 @@ internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId s
         string Describe(string kind, string inFile, string inLog, string effect) =>
             $"The {kind} address of {name} is {inFile} in the configuration, but {inLog} in the stored members. {effect}. "
             + $"If it is out of date, run `aq member update {stored.Name} --{kind} {inFile}` "
-            + "(docs/guides/move-a-cluster.md). Otherwise, correct the configuration";
+            + "(docs/operate/members.md). Otherwise, correct the configuration";
     }
 
     /// <summary>A wildcard only says where the node listens, and a port mapping may lie between it and the stored address.</summary>

@@ -23,7 +23,7 @@ internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers,
         var now = clock();
         if (view.IsDetached && !_wasDetached)
             logger.LogWarning(
-                "{Node} was removed from the cluster. Stop it, or add it again (docs/guides/change-the-members.md)", view.Status.Self.Name);
+                "{Node} was removed from the cluster. Stop it, or add it again (docs/operate/members.md)", view.Status.Self.Name);
         _wasDetached = view.IsDetached;
 
         // If this node cannot vote yet, the IdentityLog says why.

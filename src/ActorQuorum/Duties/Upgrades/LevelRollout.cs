@@ -11,7 +11,7 @@ namespace ActorQuorum.Duties.Upgrades;
 
 /// <summary>
 /// Raises the cluster's feature level once every member supports a higher one, and holds back the commands that need it until then
-/// (docs/feature-levels.md).
+/// (docs/internals/state-machine.md).
 /// </summary>
 internal sealed class LevelRollout(DutyContext context) : IDuty
 {

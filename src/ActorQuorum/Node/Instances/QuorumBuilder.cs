@@ -14,7 +14,7 @@ public sealed partial class QuorumBuilder
 
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
-    /// (docs/guides/write-a-processor.md).
+    /// (docs/dotnet/store.md).
     /// </summary>
     /// <param name="name">
     /// The name: 1 to 64 letters, digits, dots, dashes or underscores. Use a new name whenever the handler's behavior changes.

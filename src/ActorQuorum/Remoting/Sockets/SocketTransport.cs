@@ -124,7 +124,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             listening.Dispose();
             throw new InsecurePeersException(
                 $"Peers need TLS at {address}, because anyone who can reach it could act as a member. "
-                + "Set akka.remote.socket.tls (docs/guides/secure-a-cluster.md), "
+                + "Set akka.remote.socket.tls (docs/operate/security.md), "
                 + "or actorquorum.peers.insecure = true if only members can reach this port.");
         }
 

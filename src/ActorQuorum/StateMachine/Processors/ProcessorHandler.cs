@@ -1,7 +1,7 @@
 namespace ActorQuorum.Processors;
 
 /// <summary>
-/// Executes a user-defined command (docs/guides/write-a-processor.md).
+/// Executes a user-defined command (docs/dotnet/store.md).
 /// </summary>
 /// <remarks>
 /// Every node runs the handler at the same position in the log, so it must be deterministic and depend only on the store and the payload.

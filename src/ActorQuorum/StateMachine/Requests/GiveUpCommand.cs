@@ -7,8 +7,9 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.StateMachine.Requests;
 
 /// <summary>
-/// <see cref="CommandKind.GiveUpValues"/> (docs/values.md, "Give up lost values"). Its bytes are the blocked entry (8 bytes), and for each
-/// value its revision (8 bytes), the length of its key (4 bytes) and the key. It never has an envelope, so its prefix identifies it.
+/// <see cref="CommandKind.GiveUpValues"/> (docs/operate/recovery.md, "Give up lost values"). Its bytes are the blocked entry (8 bytes), and
+/// for each value its revision (8 bytes), the length of its key (4 bytes) and the key. It never has an envelope, so its prefix identifies
+/// it.
 /// </summary>
 /// <param name="BlockedIndex">The earlier entry that is refused and gives up the values, or zero, or <see cref="WhenNeeded"/>.</param>
 /// <param name="Values">The versions whose values are lost.</param>

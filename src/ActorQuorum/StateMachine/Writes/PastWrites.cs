@@ -25,8 +25,8 @@ internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, 
 internal readonly record struct WriteSummary(ulong Checksum, long OldestSessionUse, long OldestKey, long SealIndex, ulong Seal);
 
 /// <summary>
-/// Recognizes the retries of writes (docs/state-machine.md, "Writes that happen once"). One thread applies commands, and any thread can
-/// call <see cref="Find"/>.
+/// Recognizes the retries of writes (docs/internals/state-machine.md, "Writes that happen once"). One thread applies commands, and any
+/// thread can call <see cref="Find"/>.
 /// </summary>
 internal sealed class PastWrites
 {

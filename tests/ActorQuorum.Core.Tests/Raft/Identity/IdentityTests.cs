@@ -5,7 +5,7 @@ using ActorQuorum.Core.Tests.Harness;
 
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
-/// <summary>A member that lost its data directory has lost its votes and acknowledgements too (docs/deviations.md, "Identity").</summary>
+/// <summary>A member that lost its disk has lost its votes and acknowledgements too (docs/internals/protocols.md, "Identity").</summary>
 [Trait("Row", "RN-5")]
 public sealed class IdentityTests
 {

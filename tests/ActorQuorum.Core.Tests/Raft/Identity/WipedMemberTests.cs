@@ -7,7 +7,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
 /// <summary>
-/// A member that lost its data directory must not vote or be counted twice (docs/deviations.md, "Identity"). These tests cover
+/// A member that lost its data directory must not vote or be counted twice (docs/internals/protocols.md, "Identity"). These tests cover
 /// membership changes and log compaction. <see cref="IdentityTests"/> covers a fixed membership.
 /// </summary>
 [Trait("Row", "CO-3")]

@@ -3,7 +3,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
-/// <summary>Follows the steps in docs/guides/replace-a-lost-member.md for recovering from a lost majority.</summary>
+/// <summary>Follows the steps in docs/operate/recovery.md for recovering from a lost majority.</summary>
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
 public sealed class DisasterTests

@@ -2,7 +2,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
-/// <summary>Follows the steps in docs/reference/command-line.md for using solo and reset on a running node.</summary>
+/// <summary>Follows the steps in docs/operate/recovery.md for using solo and reset on a running node.</summary>
 [Trait("Row", "CO-4")]
 [Trait("Row", "CO-5")]
 public sealed class SoloTests

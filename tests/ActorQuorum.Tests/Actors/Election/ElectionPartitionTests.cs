@@ -10,7 +10,7 @@ using Akka.Actor;
 namespace ActorQuorum.Tests.Actors.Election;
 
 /// <summary>
-/// Runs three ElectionActors in Akka's TestKit, on the test's thread and with a manual clock. docs/guides/test-a-partition.md shows
+/// Runs three ElectionActors in Akka's TestKit, on the test's thread and with a manual clock. docs/dotnet/testing.md shows
 /// the test.
 /// </summary>
 public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit

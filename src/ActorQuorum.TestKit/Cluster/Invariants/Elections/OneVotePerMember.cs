@@ -4,8 +4,8 @@ using ActorQuorum.Core.Raft.Log;
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
-/// A member has one vote per term, however often its data directory is replaced (docs/deviations.md, "Identity"). A new directory has
-/// no vote in the term in which it is accepted. An old directory has none once its log shows that it was replaced.
+/// A member has one vote per term, however often its data directory is replaced (docs/internals/protocols.md, "Identity"). A new directory
+/// has no vote in the term in which it is accepted. An old directory has none once its log shows that it was replaced.
 /// </summary>
 internal sealed class OneVotePerMember : ClusterInvariant
 {

@@ -4,7 +4,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
 /// <summary>
 /// A member neither votes nor claims to count toward a quorum until the cluster has registered its data directory
-/// (docs/deviations.md).
+/// (docs/internals/protocols.md).
 /// </summary>
 internal sealed class UnknownDirectoryHasNoVote : ClusterInvariant
 {

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election.Priorities;
 
 /// <summary>
-/// Decides when the leader hands over to a member with a higher priority (dissertation §3.10; docs/deviations.md, "Priorities").
+/// Decides when the leader hands over to a member with a higher priority (dissertation §3.10; docs/internals/protocols.md, "Priorities").
 /// Each member states only its own priority, and the leadership moves only upwards, so different configuration files cause no circle.
 /// </summary>
 internal sealed class PriorityHandOver(NodeSetup node, RaftCore core)
