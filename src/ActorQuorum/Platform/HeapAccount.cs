@@ -64,6 +64,9 @@ internal sealed class HeapAccount(long totalBytes)
     {
         var freeBytes = LimitBytes - Interlocked.Add(ref _heldBytes, addedBytes);
         Connections.LimitBytes = Math.Clamp(freeBytes / 2, MinShareBytes, totalBytes / 4);
-        Clients.LimitBytes = Math.Clamp(freeBytes - Connections.TakenBytes, MinShareBytes, totalBytes / 4);
+
+        // Idle streams never return their memory. A limit below it would refuse all calls, even deletes.
+        var minClientBytes = Math.Max(MinShareBytes, Math.Min(Clients.LimitBytes, Clients.TakenBytes + (MinShareBytes / 4)));
+        Clients.LimitBytes = Math.Clamp(freeBytes - Connections.TakenBytes, minClientBytes, totalBytes / 4);
     }
 }

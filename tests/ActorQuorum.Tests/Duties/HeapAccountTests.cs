@@ -66,6 +66,23 @@ public sealed class HeapAccountTests
     }
 
     [Fact]
+    public void Streams_that_were_opened_before_the_store_grew_leave_room_for_small_calls()
+    {
+        var budget = _account.CreateBudget(1024 * MiB);
+        var streams = budget.CreateShare(divisor: 2);
+        streams.TryTake(12 * MiB).ShouldBeTrue();
+
+        _account.Report("n1", 110 * MiB);
+
+        streams.TryTake(MemoryBudget.StreamBytes).ShouldBeFalse();
+        budget.TryTakeRequest(MemoryBudget.CallBytes).ShouldBeTrue();
+
+        streams.ReturnAll();
+        _account.Report("n1", 110 * MiB);
+        budget.LimitBytes.ShouldBe(10 * MiB);
+    }
+
+    [Fact]
     public void The_default_quota_is_shared_with_the_other_nodes_and_a_configured_one_is_not()
     {
         var (shared, configured) = (CreateNode(), CreateNode(new() { QuotaBytes = 5 * MiB }));
