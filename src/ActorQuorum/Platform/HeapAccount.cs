@@ -63,10 +63,14 @@ internal sealed class HeapAccount(long totalBytes)
     private void Adjust(long addedBytes)
     {
         var freeBytes = LimitBytes - Interlocked.Add(ref _heldBytes, addedBytes);
-        Connections.LimitBytes = Math.Clamp(freeBytes / 2, MinShareBytes, totalBytes / 4);
+        SetLimit(Connections, freeBytes / 2);
+        SetLimit(Clients, freeBytes - Connections.TakenBytes);
+    }
 
-        // Idle streams never return their memory. A limit below it would refuse all calls, even deletes.
-        var minClientBytes = Math.Max(MinShareBytes, Math.Min(Clients.LimitBytes, Clients.TakenBytes + (MinShareBytes / 4)));
-        Clients.LimitBytes = Math.Clamp(freeBytes - Connections.TakenBytes, minClientBytes, totalBytes / 4);
+    /// <summary>Idle streams and connections never return their memory. A limit below it would refuse all calls, even deletes.</summary>
+    private void SetLimit(MemoryBudget budget, long limitBytes)
+    {
+        var minBytes = Math.Max(MinShareBytes, Math.Min(budget.LimitBytes, budget.TakenBytes + (MinShareBytes / 4)));
+        budget.LimitBytes = Math.Clamp(limitBytes, minBytes, totalBytes / 4);
     }
 }

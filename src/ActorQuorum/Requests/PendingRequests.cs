@@ -60,6 +60,19 @@ internal sealed class PendingRequests(NodeSetup node)
         return true;
     }
 
+    /// <summary>Fails a request that <see cref="TryAdd"/> did not take. The error is final if its JSON and its copies never fit.</summary>
+    public void RefuseForMemory(Request request)
+    {
+        var maxBytes = (Memory.MaxRequestBytes - (Memory.LimitBytes / 4)) / 4 * 3;
+        if (request.Payload.Length <= maxBytes)
+            request.ReplyTo.Fail(QuorumError.Overloaded, $"overloaded: {node.Name} has no memory for large requests now; retry later");
+        else
+            request.ReplyTo.Fail(
+                QuorumError.TooLarge,
+                $"the request has {request.Payload.Length} bytes, but {node.Name} has memory for {maxBytes}; "
+                + "send less at a time, or raise limits.client-memory and the memory of the process");
+    }
+
     public void Add(Request request, TimeSpan now)
     {
         request.Id = ++_lastId;

@@ -83,6 +83,29 @@ public sealed class HeapAccountTests
     }
 
     [Fact]
+    public void Connections_that_were_opened_before_the_store_grew_still_get_buffers()
+    {
+        _account.Connections.TryTake(27 * MiB).ShouldBeTrue();
+
+        _account.Report("n1", 110 * MiB);
+
+        _account.Connections.TryTakeRequest(4096).ShouldBeTrue();
+    }
+
+    [Theory]
+    [InlineData(1, QuorumError.Overloaded)]
+    [InlineData(30, QuorumError.TooLarge)]
+    public void Only_a_request_that_can_fit_later_is_told_to_retry(int sizeMiB, QuorumError expected)
+    {
+        var reply = new RecordedReply();
+        var request = new Request(RequestKind.Command, Consistency.Linearizable, new byte[sizeMiB * MiB], TimeSpan.FromSeconds(7), reply);
+
+        new PendingRequests(CreateNode()).RefuseForMemory(request);
+
+        reply.Answers.ShouldBe([$"{expected}"]);
+    }
+
+    [Fact]
     public void The_default_quota_is_shared_with_the_other_nodes_and_a_configured_one_is_not()
     {
         var (shared, configured) = (CreateNode(), CreateNode(new() { QuotaBytes = 5 * MiB }));

@@ -43,7 +43,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         {
             request.Processor = processor;
             if (pending.TryAdd(request, context.Now)) Route(request);
-            else request.ReplyTo.Fail(QuorumError.Overloaded, $"overloaded: {node.Name} has no memory for large requests now; retry later");
+            else pending.RefuseForMemory(request);
         }
     }
 
@@ -220,10 +220,12 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
 
     private Hold? Admit(Request request)
     {
+        // The duties come last, because they reserve disk space for a command that they admit.
+        if (request.Kind == RequestKind.Command && _leader == node.Self && _growth.Admit(request) is { } wait) return wait;
         foreach (var duty in duties)
             if (duty.Admit(request) is { } hold)
                 return hold;
-        return request.Kind == RequestKind.Command && _leader == node.Self ? _growth.Admit(request) : null;
+        return null;
     }
 
     private void RouteToCore(Request request)

@@ -1,7 +1,7 @@
-using System.Buffers;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using Akka.Actor;
@@ -49,7 +49,7 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
     private long Check(KeyVersion version, ValueReference value, HashSet<int>? only)
     {
         if (only?.Contains(ValueFiles.GetNumber(value.Location)) == false) return 0;
-        var buffer = ArrayPool<byte>.Shared.Rent(value.Length);
+        var buffer = BufferPool.Rent(value.Length);
         var problem = values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length));
         if (problem is null) values.Damaged.Lost.Remove(version);
         if (problem == ValueProblem.Damaged)
@@ -58,7 +58,7 @@ internal sealed class ValueChecker(NodeContext context, NodeSetup node, Snapshot
             _ = values.Damaged.Report(version);
         }
 
-        ArrayPool<byte>.Shared.Return(buffer);
+        BufferPool.Return(buffer);
         return Math.Max(value.Length, MinReadBytes);
     }
 

@@ -1,7 +1,7 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
@@ -21,7 +21,7 @@ internal static class SegmentReader
         file.Read(offsets[^1], header[..sizeof(uint)]);
         var lastBytes = Record.PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(header);
         var size = offsets[^1] - offsets[0] + (int)(lastBytes <= file.Length - offsets[^1] ? lastBytes : 0);
-        var buffer = ArrayPool<byte>.Shared.Rent(size);
+        var buffer = BufferPool.Rent(size);
         try
         {
             ReadOnlySpan<byte> bytes = buffer.AsSpan(0, file.Read(offsets[0], buffer.AsSpan(0, size)));
@@ -39,7 +39,7 @@ internal static class SegmentReader
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            BufferPool.Return(buffer);
         }
     }
 }

@@ -1,5 +1,5 @@
-using System.Buffers;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
@@ -68,10 +68,10 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
     {
         writer.Write(reader.ReadRun(out var reference));
         if (reference is not var (_, location, length, crc)) return;
-        var buffer = ArrayPool<byte>.Shared.Rent(length);
+        var buffer = BufferPool.Rent(length);
         values.Read(location, crc, buffer.AsSpan(0, length));
         writer.Write(buffer.AsSpan(0, length));
-        ArrayPool<byte>.Shared.Return(buffer);
+        BufferPool.Return(buffer);
     }
 
     private sealed record Expansion(ReferenceReader Reader, SnapshotWriter Writer, FileWindow Window);

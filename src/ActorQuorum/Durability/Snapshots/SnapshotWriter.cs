@@ -1,6 +1,6 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;
@@ -24,7 +24,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
         _blockBytes = blockBytes;
 
         // Rent the buffer, because a new array of this size would stay on the large object heap until a full garbage collection.
-        _block = ArrayPool<byte>.Shared.Rent(SnapshotFormat.BlockHeaderBytes + blockBytes);
+        _block = BufferPool.Rent(SnapshotFormat.BlockHeaderBytes + blockBytes);
         byte[] bytes = header.ToBytes();
         _crc = BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - sizeof(uint)));
         Append(bytes);
@@ -81,7 +81,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     {
         if (_block.Length == 0)
             return;
-        ArrayPool<byte>.Shared.Return(_block);
+        BufferPool.Return(_block);
         _block = [];
         _file.Dispose();
         _hash.Dispose();

@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Runtime.InteropServices;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
@@ -83,7 +83,7 @@ internal abstract class StoredValue
     public int CompareTo(ReadOnlySpan<byte> other)
     {
         if (Holder is byte[] bytes) return bytes.AsSpan().SequenceCompareTo(other);
-        var buffer = ArrayPool<byte>.Shared.Rent(ValueLength);
+        var buffer = BufferPool.Rent(ValueLength);
         try
         {
             CopyTo(buffer.AsSpan(0, ValueLength));
@@ -91,7 +91,7 @@ internal abstract class StoredValue
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
+            BufferPool.Return(buffer);
         }
     }
 

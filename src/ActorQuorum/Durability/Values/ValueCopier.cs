@@ -1,4 +1,5 @@
 using System.Buffers;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
@@ -40,10 +41,10 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
     {
         if (known.Length != value.Length || store.Files.Find(ValueFiles.GetNumber(known.Location)) is not { } file) return false;
         if (file.State != ValueFileState.Sealed && !_shared.Contains(file)) return false;
-        var buffer = ArrayPool<byte>.Shared.Rent(value.Length);
+        var buffer = BufferPool.Rent(value.Length);
         var stored = buffer.AsSpan(0, value.Length);
         var isEqual = store.Files.Read(known.Location, known.Crc, stored) is null && stored.SequenceEqual(value);
-        ArrayPool<byte>.Shared.Return(buffer);
+        BufferPool.Return(buffer);
         if (isEqual && _shared.Add(file)) store.Files.Hold(file);
         return isEqual;
     }

@@ -1,4 +1,4 @@
-using System.Buffers;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
@@ -68,7 +68,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
 
     private long? Append(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch, int size)
     {
-        var buffer = ArrayPool<byte>.Shared.Rent(size);
+        var buffer = BufferPool.Rent(size);
         try
         {
             var filled = 0;
@@ -96,7 +96,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         {
             // An append that failed may have written some of the bytes.
             _file?.SizeBytes = _file.Writing!.Length;
-            ArrayPool<byte>.Shared.Return(buffer);
+            BufferPool.Return(buffer);
         }
     }
 }

@@ -1,5 +1,6 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using System.Numerics;
+using ActorQuorum.Platform;
 using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Sockets;
@@ -73,7 +74,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
 
     public void Dispose()
     {
-        if (_buffer.Length > 0) ArrayPool<byte>.Shared.Return(_buffer);
+        if (_buffer.Length > 0) BufferPool.Return(_buffer);
         _buffer = [];
         (_start, _end) = (0, 0);
     }
@@ -84,12 +85,12 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     private void MakeRoom()
     {
         var waiting = _end - _start;
-        var size = Math.Max(InitialBytes, waiting * 2);
+        var size = Math.Max(InitialBytes, (int)BitOperations.RoundUpToPowerOf2((uint)waiting + (InitialBytes / 2)));
         var old = _buffer;
-        if (old.Length < size || old.Length > size * 2L) _buffer = ArrayPool<byte>.Shared.Rent(size);
+        if (old.Length < size || old.Length > size * 2L) _buffer = BufferPool.Rent(size);
         if (_start > 0 || old != _buffer) old.AsSpan(_start, waiting).CopyTo(_buffer);
         (_start, _end) = (0, waiting);
-        if (old != _buffer && old.Length > 0) ArrayPool<byte>.Shared.Return(old);
+        if (old != _buffer && old.Length > 0) BufferPool.Return(old);
     }
 }
 

@@ -1,5 +1,5 @@
-using System.Buffers;
 using System.Buffers.Binary;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Requests;
@@ -62,7 +62,7 @@ internal static class VersionSort
         var longest = 0;
         foreach (var version in versions) longest = Math.Max(longest, version.ValueLength);
         var middle = versions.Length / 2;
-        var (buffer, pivotBuffer) = (ArrayPool<byte>.Shared.Rent(longest), ArrayPool<byte>.Shared.Rent(versions[middle].ValueLength));
+        var (buffer, pivotBuffer) = (BufferPool.Rent(longest), BufferPool.Rent(versions[middle].ValueLength));
         try
         {
             var pivot = pivotBuffer.AsSpan(0, versions[middle].ValueLength);
@@ -77,8 +77,8 @@ internal static class VersionSort
         }
         finally
         {
-            ArrayPool<byte>.Shared.Return(buffer);
-            ArrayPool<byte>.Shared.Return(pivotBuffer);
+            BufferPool.Return(buffer);
+            BufferPool.Return(pivotBuffer);
         }
     }
 

@@ -1,0 +1,21 @@
+using System.Buffers;
+using System.Numerics;
+
+namespace ActorQuorum.Platform;
+
+/// <summary>
+/// Lends buffers whose size depends on a value or a message. It keeps at most a 16th of the heap in large ones, and at most 16 MiB.
+/// The runtime's pool keeps one of each size for every thread, and does not give them up when an allocation fails.
+/// </summary>
+internal static class BufferPool
+{
+    private const int SmallBytes = 64 << 10;
+    private const int BuffersPerSize = 2;
+
+    private static readonly ArrayPool<byte> s_large = ArrayPool<byte>.Create(
+        1 << BitOperations.Log2((ulong)Math.Clamp(HeapAccount.Process.TotalBytes / 64, 2 * SmallBytes, 4 << 20)), BuffersPerSize);
+
+    public static byte[] Rent(int minBytes) => (minBytes <= SmallBytes ? ArrayPool<byte>.Shared : s_large).Rent(minBytes);
+
+    public static void Return(byte[] buffer) => (buffer.Length <= SmallBytes ? ArrayPool<byte>.Shared : s_large).Return(buffer);
+}
