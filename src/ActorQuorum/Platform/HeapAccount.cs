@@ -32,6 +32,9 @@ internal sealed class HeapAccount(long totalBytes)
     /// <summary>How much of the other members' messages may wait for a node's actors.</summary>
     public long ReceiveQueueBytes => totalBytes / 16;
 
+    /// <summary>The largest answer that a leader sends to a follower. Both hold several copies of it at once.</summary>
+    public long ForwardedAnswerBytes => Math.Max(2 << 20, totalBytes / 32);
+
     /// <summary>How much a connection buffers in each direction.</summary>
     public int SocketBufferBytes => (int)Math.Clamp(totalBytes >> 17, 16 << 10, 64 << 10);
 

@@ -9,7 +9,7 @@ namespace ActorQuorum.Requests;
 /// Collects the requests and replies for other members during a turn of the NodeActor. Each member gets one message, because sending a
 /// message costs more than adding a small request to it.
 /// </summary>
-internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
+internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? maxAnswerBytes = null)
 {
     /// <summary>Roughly how many times a message is copied when it is sent, and again when it is received.</summary>
     public const int RemotingCopies = 4;
@@ -61,6 +61,10 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory)
         if (size <= SmallBytes)
         {
             BatchFor(to, size).Replies.Add(reply);
+        }
+        else if (size > maxAnswerBytes)
+        {
+            SendError(to, reply, size, "is too large to be passed on with this much memory");
         }
         else if (HasRoomFor(size))
         {

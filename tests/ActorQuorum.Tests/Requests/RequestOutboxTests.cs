@@ -55,6 +55,19 @@ public sealed class RequestOutboxTests
         (lost.RequestId, lost.Error, memory.TakenBytes).ShouldBe((2, QuorumError.OutcomeUnknown, 0));
     }
 
+    [Theory]
+    [InlineData(96, QuorumError.OutcomeUnknown)]
+    [InlineData(256, null)]
+    public void An_answer_whose_copies_would_not_fit_into_the_heap_is_replaced_by_an_error(long heapMiB, QuorumError? expected)
+    {
+        var outbox = new RequestOutbox(_peers, _memory, new HeapAccount(heapMiB << 20).ForwardedAnswerBytes);
+
+        outbox.Send(s_leader, new ForwardReply(1, new(0, null, 1, new byte[7 << 20]), null, null));
+        outbox.Flush();
+
+        _peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ForwardReply>().Error.ShouldBe(expected);
+    }
+
     [Fact]
     public void Large_answers_leave_room_for_heartbeats()
     {

@@ -15,7 +15,7 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
     private const string NoReason = "the leader gave no reason";
 
-    private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory);
+    private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory, node.Memory.Account?.ForwardedAnswerBytes);
     private readonly NodeSession _session = new(node, pending);
     private readonly PendingGrowth _growth = new(node.View, node.Options.Log.GetOvershootBytes());
     private readonly List<Request> _reads = [];
