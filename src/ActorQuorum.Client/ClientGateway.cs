@@ -185,7 +185,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };
 
-    private static string FormatMessage(QuorumError error, CallFailedException e) => error switch
+    internal static string FormatMessage(QuorumError error, CallFailedException e) => error switch
     {
         QuorumError.NoLeader when e.IsTlsError => $"cannot connect: {e.Message}.",
         QuorumError.NoLeader when e.IsUnreachable =>

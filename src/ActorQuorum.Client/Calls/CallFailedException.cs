@@ -51,6 +51,12 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public Status? Status => (InnerException as RpcException)?.Status;
 
+    /// <summary>The timeout cuts the last attempts short, and then the answers of the round before tell more.</summary>
+    public static CallFailedException Combine(List<CallFailedException> failures, List<CallFailedException>? earlier) =>
+        Combine(failures.ConvertAll(last => last.Status?.StatusCode == StatusCode.DeadlineExceeded
+            ? earlier?.Find(before => before.Address == last.Address && before.Failure == CallFailure.NotTaken) ?? last
+            : last));
+
     /// <summary>Returns the error for a request that no endpoint has accepted.</summary>
     public static CallFailedException Combine(List<CallFailedException> failures) =>
         new(CallFailure.NoQuorum, string.Join("; ", failures.Select(e => $"{e.Address}: {e.Message}")))

@@ -55,6 +55,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         var failures = new List<CallFailedException>();
         CallFailedException? refusal = null;
         RetryRounds? rounds = null;
+        List<CallFailedException>? earlier = null;
         while (true)
         {
             if (!next.TryDequeue(out var endpoint))
@@ -65,7 +66,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                     rounds ??= new(startedAt, timeout);
                     if (!await rounds.WaitAsync(CallFailedException.Combine(failures), cancellationToken).ConfigureAwait(false)) break;
                     (next, late, useLongTimeout, isLastPass, recentlyUsed) = (new(InOrder()), null, false, false, null);
-                    failures.Clear();
+                    (earlier, failures) = (failures, []);
                 }
                 else if (late is not null && !useLongTimeout)
                 {
@@ -110,7 +111,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             }
         }
 
-        throw refusal ?? CallFailedException.Combine(failures);
+        throw refusal ?? CallFailedException.Combine(failures, earlier);
 
         async Task<T> SendAsync(Endpoint endpoint)
         {

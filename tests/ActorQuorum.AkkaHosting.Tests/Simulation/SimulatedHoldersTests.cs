@@ -10,6 +10,9 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
 {
     private const ulong DefaultSeeds = 12;
 
+    /// <summary>A lease is rarely replaced while its holder is paused, so further seeds run until that has happened.</summary>
+    private const ulong MaxSeeds = 60;
+
     private static ulong Seeds => Environment.GetEnvironmentVariable("ACTORQUORUM_HOLDER_SEEDS") is { } seeds
         ? ulong.Parse(seeds, CultureInfo.InvariantCulture)
         : DefaultSeeds;
@@ -18,7 +21,7 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
     public void Leases_and_singletons_have_one_holder_and_rising_tokens_under_all_faults()
     {
         var (lease, singleton) = (new HolderCounts(), new HolderCounts());
-        for (ulong seed = 1; seed <= Seeds; seed++)
+        for (ulong seed = 1; seed <= Seeds || (seed <= MaxSeeds && lease.ReplacedWhilePaused == 0); seed++)
         {
             var locks = Run(seed).Programs.Locks;
             lease.Add(locks.GetCounts(LeaseWorkload.Name));

@@ -1,7 +1,9 @@
 using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
+using Grpc.Core;
 using Grpc.Health.V1;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -148,9 +150,15 @@ public sealed class StartingNodeTests : IDisposable
         put.Code.ShouldBe(14);
         Uri.UnescapeDataString(put.Message!).ShouldStartWith($"actorquorum: try again: {progress}");
 
-        using var client = new QuorumClient(new QuorumClientOptions { Endpoints = [Address], RequestTimeout = TimeSpan.FromSeconds(3) });
-        var error = await Should.ThrowAsync<QuorumException>(() => client.Store.GetAsync("last"));
-        error.Message.ShouldStartWith($"starting: {Address}: actorquorum: try again: {progress}");
+        using var endpoint = new Endpoint(Address);
+        var range = new RangeRequest { Key = ByteString.CopyFromUtf8("last") }.ToByteString();
+        var answered = await Should.ThrowAsync<CallFailedException>(() => endpoint.CallAsync(
+            (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Range"), null, options, range),
+            TimeSpan.FromMinutes(1)));
+        var deadline = new RpcException(new(StatusCode.DeadlineExceeded, ""));
+        var cutShort = new CallFailedException(CallFailure.AnswerLost, "no answer in 0.1 s", deadline) { Address = Address };
+        ClientGateway.FormatMessage(QuorumError.NoLeader, CallFailedException.Combine([cutShort], earlier: [answered]))
+            .ShouldStartWith($"starting: {Address}: actorquorum: try again: {progress}");
     }
 
     private async Task WriteLogAsync()
