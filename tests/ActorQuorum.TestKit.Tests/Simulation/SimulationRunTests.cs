@@ -20,12 +20,12 @@ public sealed class SimulationRunTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
     [InlineData(6)]
     [InlineData(7)]
     [InlineData(8)]
+    [InlineData(9)]
     public void Nodes_have_equal_data_after_compactions_under_all_faults(ulong seed)
     {
         var run = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true });

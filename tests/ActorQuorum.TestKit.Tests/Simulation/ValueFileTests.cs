@@ -16,7 +16,9 @@ public sealed class ValueFileTests
             counts.Add(new SimulationRun(new()
             {
                 Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), ValueFiles = true, Compacts = true, Snapshots = true,
-                Faults =
+
+                // Other faults mostly keep the damage from blocking a write.
+                Faults = seed % 2 == 0 ? [FaultKind.DamageValues] :
                 [
                     FaultKind.DamageValues, FaultKind.InterruptedReclaim, FaultKind.PowerLoss, FaultKind.FlushFailure, FaultKind.FullDisk,
                 ],
