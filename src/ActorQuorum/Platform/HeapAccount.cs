@@ -32,6 +32,11 @@ internal sealed class HeapAccount(long totalBytes)
     /// <summary>How much of the other members' messages may wait for a node's actors.</summary>
     public long ReceiveQueueBytes => totalBytes / 16;
 
+    /// <summary>How much of a node's large requests may be on their way through the log. Each is copied about five times.</summary>
+    public long RequestWindowBytes => totalBytes / 32;
+
+    public long LargestRequestBytes => totalBytes / 8;
+
     /// <summary>The largest answer that a leader sends to a follower. Both hold several copies of it at once.</summary>
     public long ForwardedAnswerBytes => Math.Max(2 << 20, totalBytes / 32);
 

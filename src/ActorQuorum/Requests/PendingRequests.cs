@@ -12,11 +12,15 @@ namespace ActorQuorum.Requests;
 /// </summary>
 internal sealed class PendingRequests(NodeSetup node)
 {
+    private static readonly Hold s_windowFull = new(
+        QuorumError.Overloaded, "overloaded: earlier large requests use the memory; retry, or send fewer at a time", CanWait: true);
+
     private readonly LimitOptions _limits = node.Options.Limits;
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
     private long _lastId = node.FirstNumber;
     private long _sizeBytes;
+    private long _windowBytes;
 
     /// <summary>No request is overdue before this time, so most ticks need not look at the requests.</summary>
     private TimeSpan _firstDeadline = TimeSpan.MaxValue;
@@ -42,35 +46,17 @@ internal sealed class PendingRequests(NodeSetup node)
     /// <summary>The number of commands from this node's own clients that ended without a result.</summary>
     public long FailedCommandCount { get; private set; }
 
-    /// <summary>The memory for large requests and results. It outlives the node, so return all of it when the node has ended.</summary>
+    /// <summary>The memory for large results. It outlives the node, so return all of it when the node has ended.</summary>
     public MemoryBudget Memory { get; } = node.Memory.CreateShare(divisor: 1);
 
-    /// <summary>Returns false if there is no memory for a large request. It counts twice, because it is copied on its way.</summary>
-    public bool TryAdd(Request request, TimeSpan now)
+    /// <summary>A large request is copied several times on its way, so it waits while others fill the window. One can always go.</summary>
+    public Hold? Admit(Request request)
     {
-        if (request.Payload.Length > MemoryBudget.SmallBytes)
-        {
-            // The server has charged the original too. With this cap, a request of half the budget can still fit.
-            var sizeBytes = (int)Math.Min(2L * request.Payload.Length, Memory.LimitBytes / 4);
-            if (!Memory.TryTakeRequest(sizeBytes)) return false;
-            request.TakenBytes = sizeBytes;
-        }
-
-        Add(request, now);
-        return true;
-    }
-
-    /// <summary>Fails a request that <see cref="TryAdd"/> did not take. The error is final if its JSON and its copies never fit.</summary>
-    public void RefuseForMemory(Request request)
-    {
-        var maxBytes = (Memory.MaxRequestBytes - (Memory.LimitBytes / 4)) / 4 * 3;
-        if (request.Payload.Length <= maxBytes)
-            request.ReplyTo.Fail(QuorumError.Overloaded, $"overloaded: {node.Name} has no memory for large requests now; retry later");
-        else
-            request.ReplyTo.Fail(
-                QuorumError.TooLarge,
-                $"the request has {request.Payload.Length} bytes, but {node.Name} has memory for {maxBytes}; "
-                + "send less at a time, or raise limits.client-memory and the memory of the process");
+        var sizeBytes = request.Payload.Length;
+        if (sizeBytes <= MemoryBudget.SmallBytes || request.IsInWindow) return null;
+        if (_windowBytes > 0 && _windowBytes + sizeBytes > node.Memory.Account?.RequestWindowBytes) return s_windowFull;
+        (request.IsInWindow, _windowBytes) = (true, _windowBytes + sizeBytes);
+        return null;
     }
 
     public void Add(Request request, TimeSpan now)
@@ -161,7 +147,7 @@ internal sealed class PendingRequests(NodeSetup node)
         // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
         if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) Memory.Return(sizeBytes);
-        if (request.TakenBytes > 0) Memory.Return(request.TakenBytes);
+        if (request.IsInWindow) _windowBytes -= request.Payload.Length;
         _sizeBytes -= request.Payload.Length;
         if (IsOwnCommand(request)) CommandCount--;
         return true;

@@ -72,8 +72,8 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>The most memory that the command can add to the store. Null until the leader has estimated it.</summary>
     public long? GrowthBytes { get; set; }
 
-    /// <summary>The memory reserved for a large payload while the request is pending.</summary>
-    public int TakenBytes { get; set; }
+    /// <summary>Whether the request is large, and <see cref="PendingRequests.Admit"/> has let it pass.</summary>
+    public bool IsInWindow { get; set; }
 
     public TimeSpan Deadline { get; set; }
 

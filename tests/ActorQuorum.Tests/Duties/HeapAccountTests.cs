@@ -92,17 +92,16 @@ public sealed class HeapAccountTests
         _account.Connections.TryTakeRequest(4096).ShouldBeTrue();
     }
 
-    [Theory]
-    [InlineData(1, QuorumError.Overloaded)]
-    [InlineData(30, QuorumError.TooLarge)]
-    public void Only_a_request_that_can_fit_later_is_told_to_retry(int sizeMiB, QuorumError expected)
+    [Fact]
+    public void A_request_whose_copies_can_never_fit_gets_a_final_error()
     {
+        var rig = new NodeRig(seed: 0, new HeapAccount(8 * MiB).CreateBudget(8 * MiB));
         var reply = new RecordedReply();
-        var request = new Request(RequestKind.Command, Consistency.Linearizable, new byte[sizeMiB * MiB], TimeSpan.FromSeconds(7), reply);
 
-        new PendingRequests(CreateNode()).RefuseForMemory(request);
+        rig.Tell(new Request(RequestKind.Command, Consistency.Linearizable, NodeRig.Put(1_200_000), TimeSpan.FromSeconds(7), reply));
 
-        reply.Answers.ShouldBe([$"{expected}"]);
+        reply.Answers.ShouldBe([nameof(QuorumError.TooLarge)]);
+        reply.Message.ShouldNotBeNull().ShouldContain("give the process more memory");
     }
 
     [Fact]
@@ -140,17 +139,20 @@ public sealed class HeapAccountTests
     }
 
     [Fact]
-    public void A_large_request_is_charged_while_it_is_pending()
+    public void Large_requests_wait_while_others_fill_the_window_but_one_can_always_go()
     {
-        var node = CreateNode();
-        var pending = new PendingRequests(node);
-        var requests = Enumerable.Range(0, 36).Select(_ => Create(NodeRig.Put(MiB))).ToList();
+        var pending = new PendingRequests(CreateNode());
+        var (huge, small) = (Create(new byte[6 * MiB]), Create(new byte[100]));
+        var large = Enumerable.Range(0, 8).Select(_ => Create(new byte[MiB])).ToList();
+        foreach (var request in large.Append(huge).Append(small)) pending.Add(request, _now);
 
-        requests.Count(request => pending.TryAdd(request, _now)).ShouldBe(17);
-        pending.TryAdd(Create(NodeRig.Put(100)), _now).ShouldBeTrue();
+        large.Count(request => pending.Admit(request) is null).ShouldBe(5);
+        pending.Admit(large[0]).ShouldBeNull("a retry keeps its place");
+        pending.Admit(small).ShouldBeNull();
+        pending.Admit(huge).ShouldNotBeNull().CanWait.ShouldBeTrue();
 
-        requests.ForEach(request => pending.Remove(request));
-        _account.UsedBytes.ShouldBe(0);
+        large.ForEach(request => pending.Remove(request));
+        pending.Admit(huge).ShouldBeNull();
 
         static Request Create(ReadOnlyMemory<byte> put) =>
             new(RequestKind.Command, Consistency.Linearizable, put, TimeSpan.FromSeconds(7), new RecordedReply());

@@ -30,6 +30,13 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         {
             request.ReplyTo.Fail(reason.Error, reason.Text);
         }
+        else if (node.Memory.Account?.LargestRequestBytes is { } maxBytes && request.Payload.Length > maxBytes)
+        {
+            request.ReplyTo.Fail(
+                QuorumError.TooLarge,
+                $"the request has {request.Payload.Length} bytes, but {node.Name} has memory for {maxBytes}; "
+                + "send less at a time, or give the process more memory");
+        }
         else if (request.Kind == RequestKind.Command && node.Store.Validate(request.Payload, out processor) is { } rejection)
         {
             request.ReplyTo.Answer(rejection);
@@ -42,8 +49,8 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
         else
         {
             request.Processor = processor;
-            if (pending.TryAdd(request, context.Now)) Route(request);
-            else pending.RefuseForMemory(request);
+            pending.Add(request, context.Now);
+            Route(request);
         }
     }
 
@@ -220,6 +227,8 @@ internal sealed class RequestRouter(NodeContext context, NodeSetup node, Pending
 
     private Hold? Admit(Request request)
     {
+        if (pending.Admit(request) is { } full) return full;
+
         // The duties come last, because they reserve disk space for a command that they admit.
         if (request.Kind == RequestKind.Command && _leader == node.Self && _growth.Admit(request) is { } wait) return wait;
         foreach (var duty in duties)

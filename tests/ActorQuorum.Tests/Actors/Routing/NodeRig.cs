@@ -6,6 +6,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Duties;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
@@ -32,6 +33,11 @@ internal sealed class NodeRig
     }
 
     public NodeRig(ulong seed, params string[] processors)
+        : this(seed, memory: null, processors)
+    {
+    }
+
+    public NodeRig(ulong seed, MemoryBudget? memory, params string[] processors)
     {
         var store = new KeyValueStore(processors: new(
             processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
@@ -41,7 +47,7 @@ internal sealed class NodeRig
             Log = new() { OvershootBytes = processors.Length == 0 ? 1000 : null },
             Limits = new() { PendingRequests = (int)MaxPending, PendingSizeBytes = MaxPendingBytes, TurnMessages = 8 },
         };
-        Node = TestSetup.Create(Peers, options, store, seed);
+        Node = TestSetup.Create(Peers, options, store, seed, memory: memory);
         Pending = new(Node) { MemberCount = 1 };
         _actor = _rig.Context.Start("node", () => new NodeActor(_rig.Context, Node, Pending));
     }
