@@ -64,6 +64,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>How long faults are injected, in virtual seconds.</summary>
     public double Seconds { get; init; } = 30;
 
+    /// <summary>A low rate lets write sessions become idle. If null, the simulation's default applies.</summary>
+    public int? OperationsPerSecond { get; init; }
+
     public string Project => string.Join('/', Edits[0].File.Split('/').Take(2));
 
     public override string ToString() => Name;

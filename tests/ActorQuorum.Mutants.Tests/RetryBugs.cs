@@ -22,7 +22,7 @@ public sealed class RetryBugs(ITestOutputHelper output) : KnownBugs(output)
         new Mutant("write below the floor applied again", new Edit(Sessions, "&& write.Number >= session.Floor", ""))
             with { Nodes = 3, Seconds = 15, Faults = ["Duplication"] },
         new Mutant("write of an expired session applied again", new Edit(Sessions, ": write.Since >= _horizon", ": true"))
-            with { Nodes = 3, Faults = ["Duplication", "Crash"] },
+            with { Nodes = 3, Seconds = 60, OperationsPerSecond = 1, Faults = ["Duplication"] },
         new Mutant("snapshot loses the write sessions", new Edit(Restore, "_level, _writes)", "_level, _writes = new())"))
             with { Nodes = 3, Snapshots = true, Faults = ["Crash"] },
     ];
