@@ -1,3 +1,5 @@
+using ActorQuorum.TestKit.Cluster;
+
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class FullStoreTests
@@ -8,4 +10,33 @@ public sealed class FullStoreTests
     [MemberData(nameof(Seeds))]
     public void A_member_comes_back_to_a_store_of_the_largest_permitted_size(ulong seed) =>
         Should.NotThrow(() => new FullStoreRun(new SimulationOptions { Seed = seed }).Execute());
+
+    [Fact]
+    public void An_empty_member_catches_up_although_the_deleted_values_in_the_log_exceed_its_disk()
+    {
+        var cluster = new SimulatedCluster(3, 1, node => node with { Log = node.Log with { ReserveBytes = 1_000_000 } });
+        cluster.RunUntilConverged(60);
+        var leader = cluster.RunUntilLeader();
+        var small = cluster.Nodes.First(node => node != leader);
+        cluster.Crash(small);
+        cluster.Wipe(small);
+        string[] keys = [.. Enumerable.Range(0, 40).Select(number => $"key{number}")];
+        foreach (var key in keys) Await(cluster.Put(leader, key, new string('v', 120_000)));
+        foreach (var key in keys) Await(cluster.Delete(leader, key));
+        Await(cluster.Compact(leader, leader.Revision));
+
+        small.Disk.CapacityBytes = 3_000_000;
+        cluster.Restart(small);
+        cluster.RunUntilConverged(120);
+
+        small.Digest.ShouldBe(leader.Digest);
+        cluster.RunFor(TimeSpan.FromSeconds(20));
+        Await(cluster.Put(leader, "later", "accepted"));
+
+        void Await(SimulatedRequest request)
+        {
+            cluster.RunUntil(() => request.IsEnded, "the request has ended", 60);
+            request.Error.ShouldBeNull();
+        }
+    }
 }

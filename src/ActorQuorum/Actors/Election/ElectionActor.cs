@@ -103,7 +103,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
 
     private void OnReceived(Received input)
     {
-        if (input.Message is AppendEntries append && !_room.Accepts(append, core.Log.LastIndex)) return;
+        if (input.Message is AppendEntries append && !_room.Accepts(append, core.Log.LastIndex, _context.Now)) return;
         _messages.Received(input.Message);
         if (input.Message is HeartbeatReply reply)
         {

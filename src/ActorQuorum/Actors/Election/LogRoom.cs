@@ -1,11 +1,14 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
 /// Drops the leader's entries while the disk has no room for them, because a failed write to the log would stop the node. The leader sends
-/// them again, as after any lost message. Small messages always pass, because they may be the deletes that free space.
+/// them again, as after any lost message. Small messages always pass, because they may be the deletes that free space. If no room
+/// appears, the node asks for a snapshot, because the log can pass through larger states than the current one.
 /// </summary>
 internal sealed class LogRoom(NodeSetup node)
 {
@@ -14,11 +17,14 @@ internal sealed class LogRoom(NodeSetup node)
     /// <summary>The room that stays for small messages.</summary>
     private const int MaxKeptBytes = 4 << 20;
 
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(15);
+
     /// <summary>The bytes accepted in this turn. They have not reached the disk's account yet.</summary>
     private long _acceptedBytes;
     private long _droppedIndex;
+    private TimeSpan _askAt;
 
-    public bool Accepts(AppendEntries append, long lastIndex)
+    public bool Accepts(AppendEntries append, long lastIndex, TimeSpan now)
     {
         if (node.Disk is not { } disk || append.Entries is not [.., var last]) return true;
         var sizeBytes = 0L;
@@ -35,10 +41,11 @@ internal sealed class LogRoom(NodeSetup node)
         }
 
         if (last.Index <= lastIndex) return false;
-        _droppedIndex = lastIndex + 1;
+        if (_droppedIndex != lastIndex + 1) (_droppedIndex, _askAt) = (lastIndex + 1, now + s_patience);
+        if (now >= _askAt && append.CommitIndex > lastIndex) AskForSnapshot(append.CommitIndex, now);
         node.View.Problems.Set(new(
             ProblemKind.CannotCatchUp, $"{node.Name} is behind, because its disk has no room for more entries of the log.",
-            "Free space on its disk, or enlarge the disk. Alternatively, stop the member and run `aq reset`."));
+            "Free space on its disk, enlarge the disk, or delete keys and compact. The member then catches up by itself."));
         return false;
     }
 
@@ -48,5 +55,13 @@ internal sealed class LogRoom(NodeSetup node)
         if (_droppedIndex == 0 || lastIndex < _droppedIndex) return;
         _droppedIndex = 0;
         node.View.Problems.Clear(ProblemKind.CannotCatchUp);
+    }
+
+    private void AskForSnapshot(long index, TimeSpan now)
+    {
+        var leader = node.View.Core.Leader;
+        if (leader.IsNone || node.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) return;
+        _askAt = now + s_patience;
+        node.Peers.Send(leader, new SnapshotWanted(index));
     }
 }

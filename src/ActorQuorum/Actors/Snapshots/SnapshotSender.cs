@@ -59,7 +59,7 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
         + "Alternatively, reduce the write load until the member has caught up.",
         node.NameOf(to), node.Name, node.SnapshotOptions.HeldEntries, node.SnapshotOptions.HeldSizeBytes);
 
-    /// <summary>Sends a snapshot to a follower that has the entries, but cannot apply one of them.</summary>
+    /// <summary>Sends a snapshot to a follower that cannot apply an entry, or has no room for the next ones.</summary>
     public void OnWanted(MemberId from, long index)
     {
         var core = node.View.Core;

@@ -128,7 +128,8 @@ internal sealed class DiskLimits(DutyContext context)
         if (description is null) _node.View.Problems.Clear(ProblemKind.DiskNearlyFull);
         else
             _node.View.Problems.Set(new(
-                ProblemKind.DiskNearlyFull, $"{description} The cluster refuses puts when that disk is full.",
+                ProblemKind.DiskNearlyFull,
+                $"{description} The cluster refuses puts when the store fills its room, or less than storage.reserve is free.",
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));
     }
 
