@@ -5,17 +5,19 @@ public class ControlTests
 {
     private const int Seeds = 3;
 
-    [Theory]
-    [InlineData("src/ActorQuorum.Core/Raft/RaftCore.cs")]
-    [InlineData("src/ActorQuorum.Abstractions/Locks/QuorumLocks.cs")]
-    [InlineData("src/ActorQuorum/Durability/Log/LogRecovery.cs")]
-    public void The_unmodified_sources_pass(string file)
+    [Fact]
+    public void The_shared_build_passes_while_no_bug_is_turned_on()
     {
-        var cluster = new MutatedCluster(new("none", new Edit(file, "namespace ActorQuorum.", "namespace ActorQuorum.")));
-        var finding = cluster.FindBug(Seeds);
-        finding.ShouldBeNull();
+        new MutatedCluster(new("none") { Leases = true, Snapshots = true, Compacts = true }).FindBug(Seeds).ShouldBeNull();
         AppDomain.CurrentDomain.GetAssemblies().Count(assembly => assembly.GetName().Name == "Akka")
             .ShouldBe(1, "mutants share third-party assemblies");
+    }
+
+    [Fact]
+    public void A_build_of_its_own_passes_without_a_bug()
+    {
+        var edit = new Edit("src/ActorQuorum.Core/Raft/RaftCore.cs", "namespace ActorQuorum.", "namespace ActorQuorum.");
+        new MutatedCluster(new("none", edit) { Nodes = 3, Seconds = 5 }).FindBug(seeds: 1).ShouldBeNull();
     }
 
     [Fact]

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
-using System.Runtime.Loader;
 using ActorQuorum.Mutants.Tests.Compilation;
 
 namespace ActorQuorum.Mutants.Tests;
@@ -15,10 +14,12 @@ internal sealed class MutatedCluster
     private readonly Type _optionsType;
     private readonly Type _runType;
     private readonly Mutant _mutant;
+    private readonly MutantBuild _build;
 
     public MutatedCluster(Mutant mutant)
     {
-        var testKit = CreateContext(mutant).LoadFromAssemblyName(new("ActorQuorum.TestKit"));
+        _build = MutantBuild.For(mutant);
+        var testKit = _build.Context.LoadFromAssemblyName(new("ActorQuorum.TestKit"));
         var simulation = mutant.UsesConstantElection ? "ActorQuorum.TestKit.Voting.VotingSimulation" : "ActorQuorum.TestKit.Simulation";
         _optionsType = testKit.GetType(simulation + "Options", throwOnError: true)!;
         _runType = testKit.GetType(mutant.FillsStore ? "ActorQuorum.TestKit.FullStoreRun" : simulation + "Run", throwOnError: true)!;
@@ -35,15 +36,10 @@ internal sealed class MutatedCluster
         return null;
     }
 
-    private static AssemblyLoadContext CreateContext(Mutant mutant)
-    {
-        if (mutant.Edits.IsEmpty) return AssemblyLoadContext.Default;
-        var (name, bytes) = ProjectCompiler.ForProject(mutant.Project).Compile(mutant.Edits);
-        return new MutantLoadContext(name, bytes);
-    }
-
     private Finding? RunSeed(ulong seed)
     {
+        ActiveBug.Number = _build.Number;
+
         // Outside the try block, so that an outdated option or fault name is not mistaken for a detected bug.
         var options = CreateOptions(seed);
         try

@@ -4,19 +4,20 @@ using System.Runtime.Loader;
 namespace ActorQuorum.Mutants.Tests.Compilation;
 
 /// <summary>
-/// Loads a separate copy of this repository's assemblies, one of which contains a bug. The context is never unloaded, because
+/// Loads a separate copy of this repository's assemblies, some of which contain bugs. The context is never unloaded, because
 /// unloading one context while others are in use sometimes crashes the runtime.
 /// </summary>
-internal sealed class MutantLoadContext(string mutatedName, byte[] mutatedImage) : AssemblyLoadContext(isCollectible: false)
+internal sealed class MutantLoadContext((string Name, byte[] Bytes)[] mutated) : AssemblyLoadContext(isCollectible: false)
 {
+    /// <summary>Excludes these tests, because all contexts share <see cref="ActiveBug"/>.</summary>
     public static bool IsRepositoryAssembly(string assembly) =>
-        assembly == "ActorQuorum" || assembly.StartsWith("ActorQuorum.", StringComparison.Ordinal);
+        assembly.Split('.') is ["ActorQuorum", ..] and not [.., "Tests"];
 
     protected override Assembly? Load(AssemblyName assemblyName)
     {
-        if (assemblyName.Name == mutatedName)
+        if (Array.Find(mutated, assembly => assembly.Name == assemblyName.Name).Bytes is { } image)
         {
-            using var bytes = new MemoryStream(mutatedImage);
+            using var bytes = new MemoryStream(image);
             return LoadFromStream(bytes);
         }
 

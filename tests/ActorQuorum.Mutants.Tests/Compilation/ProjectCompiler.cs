@@ -6,7 +6,7 @@ using Microsoft.CodeAnalysis.CSharp;
 
 namespace ActorQuorum.Mutants.Tests.Compilation;
 
-/// <summary>Compiles a project of this repository in memory. Its mutants share the parsed and generated code.</summary>
+/// <summary>Compiles a project of this repository in memory. Its builds share the parsed and generated code.</summary>
 internal sealed class ProjectCompiler
 {
     private static readonly CSharpParseOptions ParseOptions = new(LanguageVersion.Latest);
@@ -41,16 +41,14 @@ internal sealed class ProjectCompiler
     public static ProjectCompiler ForProject(string project) =>
         Projects.GetOrAdd(project, static project => new(() => new ProjectCompiler(project))).Value;
 
-    public (string Name, byte[] Bytes) Compile(IEnumerable<Edit> edits)
+    public string Read(string path) =>
+        _trees.GetValueOrDefault(path).ShouldNotBeNull($"{path} does not exist: update the path in the edit").ToString();
+
+    public (string Name, byte[] Bytes) Compile(IEnumerable<(string Path, string Text)> changedFiles)
     {
         var compilation = _baseline;
-        foreach (var file in edits.GroupBy(edit => edit.File))
-        {
-            _trees.ShouldContainKey(file.Key, $"{file.Key} does not exist: update the path in the edit");
-            var text = file.Aggregate(_trees[file.Key].ToString(), (text, edit) => edit.ApplyTo(text));
-            compilation = compilation.ReplaceSyntaxTree(_trees[file.Key], CSharpSyntaxTree.ParseText(text, ParseOptions, file.Key));
-        }
-
+        foreach (var (path, text) in changedFiles)
+            compilation = compilation.ReplaceSyntaxTree(_trees[path], CSharpSyntaxTree.ParseText(text, ParseOptions, path));
         _generatorDriver.RunGeneratorsAndUpdateCompilation(compilation, out var fullCompilation, out _);
         using var bytes = new MemoryStream();
         var result = fullCompilation.Emit(bytes, manifestResources: GetResources(_project));
