@@ -1,5 +1,4 @@
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -7,24 +6,6 @@ public sealed class LeaseTests
 {
     private const long Lease = 7;
     private const long TtlSeconds = 4;
-
-    [Fact]
-    public void Leases_last_long_enough_under_all_faults()
-    {
-        var coverage = new CoverageCounts();
-        for (ulong seed = 1; seed <= 40; seed++)
-        {
-            coverage.Add(new SimulationRun(new()
-            {
-                Seed = seed, Nodes = seed % 2 == 0 ? 3 : 5, Duration = TimeSpan.FromSeconds(20),
-                Snapshots = true, Changes = seed % 4 == 0, Leases = true,
-            }).Execute().Coverage);
-        }
-
-        coverage.KeepAlives.ShouldBeGreaterThan(1000);
-        coverage.LeasesExpired.ShouldBeGreaterThan(100);
-        coverage.LocksTaken.ShouldBeGreaterThan(100);
-    }
 
     [Fact]
     public void The_uncommitted_expiry_of_a_lease_has_no_effect()

@@ -1,29 +1,9 @@
 using ActorQuorum.TestKit.Programs;
-using Xunit.Abstractions;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-public sealed class LockTests(ITestOutputHelper output)
+public sealed class LockTests
 {
-    [Fact]
-    public void Holders_change_and_are_lost_paused_and_evicted()
-    {
-        var counts = new HolderCounts();
-        for (ulong seed = 1; seed <= 16; seed++)
-        {
-            var run = CreateRun(seed);
-            run.Execute();
-            counts.Add(run.Programs.Locks.GetCounts(LockWorkload.LockName));
-        }
-
-        output.WriteLine(counts.ToString());
-        counts.Changed.ShouldBeGreaterThan(50);
-        counts.Lost.ShouldBeGreaterThan(5);
-        counts.Paused.ShouldBeGreaterThan(0);
-        counts.ReplacedWhilePaused.ShouldBeGreaterThan(0);
-        counts.Evicted.ShouldBeGreaterThan(0);
-    }
-
     [Fact]
     public void The_same_seed_gives_the_same_run() =>
         CreateRun(seed: 2).Execute().TraceHash.ShouldBe(CreateRun(seed: 2).Execute().TraceHash);

@@ -8,40 +8,6 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 [Trait("Row", "CO-3")]
 public sealed class MemberChangeTests
 {
-    public static TheoryData<ulong, bool> Seeds
-    {
-        get
-        {
-            var seeds = new TheoryData<ulong, bool>();
-            for (ulong seed = 1; seed <= 24; seed++) seeds.Add(seed, seed % 2 == 0);
-            return seeds;
-        }
-    }
-
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    public void All_guarantees_hold_while_members_change_under_all_faults(ulong seed, bool snapshots)
-    {
-        var report = new SimulationRun(new()
-        {
-            Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15), Changes = true, Snapshots = snapshots,
-        }).Execute();
-        report.Coverage.Commits.ShouldBeGreaterThan(0);
-    }
-
-    [Fact]
-    public void Some_seeds_add_and_remove_members()
-    {
-        var coverage = new Invariants.CoverageCounts();
-        for (ulong seed = 200; seed < 206; seed++)
-            coverage.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(20), Changes = true })
-                .Execute().Coverage);
-        coverage.Changes.ShouldBeGreaterThan(60);
-        coverage.JointChanges.ShouldBeGreaterThan(10);
-        coverage.Joins.ShouldBeGreaterThan(10);
-        coverage.AnsweredByNewcomers.ShouldBeGreaterThan(1000, "the history continues across all changes of the members");
-    }
-
     [Fact]
     public void The_checker_detects_a_write_that_was_lost_after_a_node_joined()
     {

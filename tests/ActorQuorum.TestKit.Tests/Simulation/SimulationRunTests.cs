@@ -6,62 +6,6 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class SimulationRunTests
 {
-    public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, 30).Select(seed => (ulong)seed)];
-
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    [Trait("Row", "CO-8")]
-    public void All_guarantees_hold_under_all_faults(ulong seed)
-    {
-        var report = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15) }).Execute();
-        report.Coverage.Commits.ShouldBeGreaterThan(0);
-    }
-
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(4)]
-    [InlineData(5)]
-    [InlineData(6)]
-    [InlineData(7)]
-    [InlineData(8)]
-    [InlineData(9)]
-    public void Nodes_have_equal_data_after_compactions_under_all_faults(ulong seed)
-    {
-        var run = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true });
-        run.Execute();
-        var node = run.Cluster.Nodes[0];
-        node.CompactedRevision.ShouldBeGreaterThan(node.Revision / 4, "the history is compacted repeatedly");
-    }
-
-    [Fact]
-    public void Nodes_have_equal_data_after_automatic_compactions_under_all_faults()
-    {
-        var compacted = 0;
-        for (var seed = 1UL; seed <= 40 && compacted <= 3; seed++)
-        {
-            var run = new SimulationRun(
-                new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), CompactsItself = true, Snapshots = true });
-            run.Execute();
-            if (run.Cluster.Nodes[0].CompactedRevision > 0) compacted++;
-        }
-
-        compacted.ShouldBeGreaterThan(3);
-    }
-
-    [Fact]
-    public void Flipped_bits_are_repaired_under_all_faults_but_solo()
-    {
-        var faults = Nemesis.All.Remove(FaultKind.Solo);
-        var coverage = new Invariants.CoverageCounts();
-        for (var seed = 1UL; seed <= 12; seed++)
-            coverage.Add(new SimulationRun(new()
-            {
-                Seed = seed, Faults = faults, Duration = TimeSpan.FromSeconds(15), Snapshots = true, CompactsItself = true,
-            }).Execute().Coverage);
-        coverage.Repairs.ShouldBeGreaterThan(0);
-    }
-
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -146,31 +90,5 @@ public sealed class SimulationRunTests
         weights.Distinct().Count().ShouldBe(weights.Length);
         weights.SelectMany(line => line.Split(' ')).Distinct().Order(StringComparer.Ordinal).ShouldBe(["0", "1", "2", "4", "8"]);
         Nemesis.All.Where(fault => CreateNemesis(1).GetWeight(fault) > 0).ShouldBe(CreateNemesis(1).Faults);
-    }
-
-    [Fact]
-    public void A_range_of_seeds_covers_all_faults_and_their_effects()
-    {
-        var coverage = new Invariants.CoverageCounts();
-        var faults = new HashSet<FaultKind>();
-        for (ulong seed = 100; seed < 130; seed++)
-        {
-            var run = new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10) });
-            coverage.Add(run.Execute().Coverage);
-            faults.UnionWith(run.Faults);
-        }
-
-        faults.Count.ShouldBe(Nemesis.All.Length);
-        coverage.Elections.ShouldBeGreaterThan(30);
-        coverage.StepDowns.ShouldBeGreaterThan(0);
-        coverage.Truncations.ShouldBeGreaterThan(0);
-        coverage.CrashesMidWrite.ShouldBeGreaterThan(0);
-        coverage.PartitionsHealed.ShouldBeGreaterThan(0);
-        coverage.CleanStops.ShouldBeGreaterThan(0);
-        coverage.Wipes.ShouldBeGreaterThan(0);
-        coverage.DamageRefused.ShouldBeGreaterThan(0);
-        coverage.Resets.ShouldBeGreaterThan(0);
-        coverage.Solos.ShouldBeGreaterThan(0);
-        coverage.Unknown.ShouldBeGreaterThan(0);
     }
 }

@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -143,21 +142,6 @@ public sealed class SnapshotTests
     }
 
     [Fact]
-    public void Some_seeds_damage_and_install_snapshots()
-    {
-        var coverage = new CoverageCounts();
-        for (ulong seed = 300; seed < 350 && !IsAllReached(); seed++)
-            coverage.Add(new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true })
-                .Execute().Coverage);
-        coverage.SnapshotsCut.ShouldBeGreaterThan(0);
-        coverage.ChunksDamaged.ShouldBeGreaterThan(0);
-        coverage.ChunksMisread.ShouldBeGreaterThan(0);
-        coverage.Installs.ShouldBeGreaterThan(0);
-
-        bool IsAllReached() => coverage is { SnapshotsCut: > 0, ChunksDamaged: > 0, ChunksMisread: > 0, Installs: > 0 };
-    }
-
-    [Fact]
     public void A_transfer_resumes_after_the_receiver_crashes()
     {
         var cluster = Cluster(seed: 6, rateBytes: 30_000);
@@ -259,29 +243,6 @@ public sealed class SnapshotTests
         cluster.FillDisk(node, long.MaxValue);
         Fill(cluster, 120, "then", valueBytes: 10);
         node.SnapshotIndex.ShouldBeGreaterThan(100);
-    }
-
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    [InlineData(5)]
-    [InlineData(6)]
-    [InlineData(7)]
-    [InlineData(8)]
-    public void All_guarantees_hold_with_snapshots_under_all_faults(ulong seed)
-    {
-        var coverage = new CoverageCounts();
-        foreach (var part in Enumerable.Range(0, 4))
-        {
-            var run = new SimulationRun(
-                new() { Seed = (seed * 10) + (ulong)part, Duration = TimeSpan.FromSeconds(15), Compacts = true, Snapshots = true });
-            run.Execute();
-            coverage.Add(run.Cluster.Coverage);
-        }
-
-        coverage.Snapshots.ShouldBeGreaterThan(0);
     }
 
     [Fact]

@@ -260,39 +260,25 @@ public sealed class SoloAndResetTests
         soloNode.Term.ShouldBeGreaterThan(last.Term);
     }
 
-    [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
-    [InlineData(5)]
-    [InlineData(6)]
-    [InlineData(7)]
-    [InlineData(8)]
-    [InlineData(9)]
-    [InlineData(10)]
-    public void All_guarantees_hold_while_nodes_go_solo_and_return(ulong seed)
-    {
-        var run = new SimulationRun(new()
-        {
-            Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15),
-            Snapshots = seed % 4 < 2, Changes = seed % 2 == 0,
-            Faults = [FaultKind.Solo, FaultKind.Reset, FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.FullDisk],
-        });
-        run.Execute();
-        run.Cluster.Nodes.ShouldAllBe(node => node.SoloNode == null, "after the faults, all nodes are in the original cluster");
-    }
-
     [Fact]
-    public void Some_seeds_let_nodes_go_solo_and_return()
+    public void All_guarantees_hold_while_nodes_go_solo_and_return()
     {
         var coverage = new CoverageCounts();
-        for (ulong seed = 100; seed < 106; seed++)
-            coverage.Add(new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [FaultKind.Solo, FaultKind.Reset], Snapshots = true })
-                .Execute().Coverage);
-        coverage.Solos.ShouldBeGreaterThan(3);
-        coverage.Resets.ShouldBeGreaterThan(coverage.Solos);
-        coverage.AnsweredAlone.ShouldBeGreaterThan(100);
+        for (ulong seed = 1; seed <= 10 || (seed <= 50 && !IsAllReached()); seed++)
+        {
+            var run = new SimulationRun(new()
+            {
+                Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15),
+                Snapshots = seed % 4 < 2, Changes = seed % 2 == 0,
+                Faults = [FaultKind.Solo, FaultKind.Reset, FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.FullDisk],
+            });
+            coverage.Add(run.Execute().Coverage);
+            run.Cluster.Nodes.ShouldAllBe(node => node.SoloNode == null, "after the faults, all nodes are in the original cluster");
+        }
+
+        IsAllReached().ShouldBeTrue(coverage.ToString());
+
+        bool IsAllReached() => coverage is { Solos: > 3, AnsweredAlone: > 100 } && coverage.Resets > coverage.Solos;
     }
 
     private static void RunUntilSoloLeader(SimulatedCluster cluster, SimulatedNode soloNode) =>

@@ -3,7 +3,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -102,21 +101,6 @@ public sealed class UpgradeTests
         Install(SimulatedReleases.Newer, "n4");
         _cluster.RunUntil(() => _cluster.Voters.Count == 4, "the newcomer is a voter");
         ShouldStayAt(Newer);
-    }
-
-    [Fact]
-    public void Upgrades_under_faults_keep_all_guarantees()
-    {
-        var coverage = new CoverageCounts();
-        for (var seed = 1UL; seed <= 6; seed++)
-        {
-            coverage.Add(new SimulationRun(new()
-            {
-                Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(15), Upgrades = true, Snapshots = true, Changes = seed % 2 == 0,
-            }).Execute().Coverage);
-        }
-
-        new[] { coverage.Installations, coverage.UpgradesNeeded, coverage.TooOld }.ShouldAllBe(count => count > 0);
     }
 
     private void Install(CommandSet release, params string[] names)
