@@ -1,10 +1,11 @@
 #!/usr/bin/env pwsh
 # Usage: ./build.ps1 [restore|build|test|test-slow|pack]
 #        ./build.ps1 publish [runtime identifier, such as linux-arm64; default: this machine's]
+#        ./build.ps1 prove [names of proofs in docs/internals/proof.md; default: all long runs] [no-build]
 #        ./build.ps1 run [arguments of aq; default: cluster]
 [CmdletBinding()]
 param(
-    [ValidateSet('restore', 'build', 'test', 'test-slow', 'pack', 'publish', 'run')]
+    [ValidateSet('restore', 'build', 'test', 'test-slow', 'prove', 'pack', 'publish', 'run')]
     [string] $Target = 'build',
     [Parameter(ValueFromRemainingArguments)]
     [string[]] $Arguments = @()
@@ -15,7 +16,7 @@ Set-Location $PSScriptRoot
 
 switch ($Target) {
     'restore' { dotnet restore ActorQuorum.sln }
-    'build'   { dotnet build ActorQuorum.sln -c Release }
+    'build'   { dotnet build ActorQuorum.sln -c Release -p:RunAnalyzers=true }
     'test'    { dotnet test ActorQuorum.sln }
     'test-slow' {
         $status = 0
@@ -25,12 +26,13 @@ switch ($Target) {
         }
         exit $status
     }
+    'prove'   { ./tests/prove.ps1 @Arguments }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
     'publish' {
         if ($Arguments.Count -gt 1) { throw 'publish takes one runtime identifier, such as linux-x64, linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'
         $runtime = if ($Arguments) { $Arguments[0] } else { dotnet msbuild $project -getProperty:NETCoreSdkPortableRuntimeIdentifier }
-        dotnet publish $project -c Release -r $runtime -p:Standalone=true -p:RunAnalyzers=false -o "artifacts/$runtime"
+        dotnet publish $project -c Release -r $runtime -p:Standalone=true -o "artifacts/$runtime"
     }
     'run' {
         if (-not $Arguments) { $Arguments = @('cluster') }
