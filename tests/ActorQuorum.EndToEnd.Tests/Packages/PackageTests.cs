@@ -18,8 +18,11 @@ public sealed class PackageTests : IDisposable
     public async Task The_package_and_the_tool_can_be_installed()
     {
         var (feed, shop, tools) = (In("feed"), In("shop"), In("tools"));
+
+        // The projects were built with the tests, in the same configuration.
         await DotnetAsync(
-            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}", "-p:RunAnalyzers=false");
+            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}",
+            "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name);
         Directory.EnumerateFiles(feed, "*.nupkg").Count()
             .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package has its symbols");
 

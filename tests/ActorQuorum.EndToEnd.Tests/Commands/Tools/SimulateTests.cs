@@ -34,18 +34,22 @@ public sealed class SimulateTests
     }
 
     [Theory]
-    [InlineData("all", "8", true)]
-    [InlineData("all", "7", false)]
-    [InlineData("members", "7", true)]
-    [InlineData("crash,members", "8", true)]
-    [InlineData("crash", "8", false)]
-    [InlineData("none", "8", false)]
-    public async Task Membership_changes_are_simulated_if_requested_or_if_the_seed_is_even(string faults, string seed, bool changesMembers)
+    [InlineData("all", 8, true)]
+    [InlineData("all", 7, false)]
+    [InlineData("members", 7, true)]
+    [InlineData("crash,members", 8, true)]
+    [InlineData("crash", 8, false)]
+    [InlineData("none", 8, false)]
+    public void Members_change_if_requested_or_if_the_seed_is_even(string faults, ulong seed, bool changesMembers) =>
+        new RunSettings(3, TimeSpan.FromSeconds(5), faults).CreateOptions(seed).Changes.ShouldBe(changesMembers);
+
+    [Fact]
+    public async Task Membership_changes_are_simulated_on_request()
     {
-        var run = await CliProcess.RunAsync("simulate", "--seed", seed, "--duration", "5", "--nodes", "3", "--faults", faults);
+        var run = await CliProcess.RunAsync("simulate", "--seed", "7", "--duration", "5", "--nodes", "3", "--faults", "members");
 
         run.ExitCode.ShouldBe(0, run.ToString());
-        run.Output.Contains(" 0 voter changes, 0 joins", StringComparison.Ordinal).ShouldBe(!changesMembers, run.Output);
+        run.Output.ShouldNotContain(" 0 voter changes, 0 joins");
     }
 
     [Fact]
