@@ -51,7 +51,7 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public Status? Status => (InnerException as RpcException)?.Status;
 
-    /// <summary>The timeout cuts the last attempts short, and then the answers of the round before tell more.</summary>
+    /// <summary>If the timeout ended an endpoint's last attempt, this reports that endpoint's previous answer instead.</summary>
     public static CallFailedException Combine(List<CallFailedException> failures, List<CallFailedException>? earlier) =>
         Combine(failures.ConvertAll(last => last.Status?.StatusCode == StatusCode.DeadlineExceeded
             ? earlier?.Find(before => before.Address == last.Address && before.Failure == CallFailure.NotTaken) ?? last

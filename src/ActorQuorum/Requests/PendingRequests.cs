@@ -49,7 +49,7 @@ internal sealed class PendingRequests(NodeSetup node)
     /// <summary>The memory for large results. It outlives the node, so return all of it when the node has ended.</summary>
     public MemoryBudget Memory { get; } = node.Memory.CreateShare(divisor: 1);
 
-    /// <summary>A large request is copied several times on its way, so it waits while others fill the window. One can always go.</summary>
+    /// <summary>Limits the large requests in progress, because each is copied several times. The first is always admitted.</summary>
     public Hold? Admit(Request request)
     {
         var sizeBytes = request.Payload.Length;
