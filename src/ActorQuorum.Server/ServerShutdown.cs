@@ -36,7 +36,7 @@ internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, Por
         await wait.UntilAsync(() => (clients.Port.Connections == 0 && Stopwatch.GetElapsedTime(startedAt) > DrainWait.Period)
             || Stopwatch.GetElapsedTime(startedAt) > s_lastRequestTime);
         var closing = CloseAsync();
-        await api.Calls.WaitAsync(wait, closing);
+        await wait.UntilAsync(() => closing.IsCompleted);
     }
 
     public Task StopAsync()
@@ -47,7 +47,7 @@ internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, Por
     private async Task StopCoreAsync()
     {
         var closing = CloseAsync();
-        await Task.WhenAny(closing, Task.Delay(api.Calls.IsDrained ? TimeSpan.Zero : CallDrain.SendTime));
+        await Task.WhenAny(closing, Task.Delay(CallDrain.SendTime));
         _abort.SetResult();
         await closing;
 

@@ -167,8 +167,7 @@ internal sealed class HostedApi : IDisposable
         {
             var wait = new DrainWait(_services.GetRequiredService<IQuorumNode>(), CallDrain.Timeout, CancellationToken.None);
             calls.EndLongCalls();
-            await calls.WaitAsync(wait, _stopped.Task);
-            if (!calls.IsDrained) await Task.WhenAny(_stopped.Task, Task.Delay(CallDrain.SendTime));
+            if (!await calls.WaitAsync(wait, _stopped.Task)) await Task.WhenAny(_stopped.Task, Task.Delay(CallDrain.SendTime));
         }
 
         await _abort.CancelAsync();

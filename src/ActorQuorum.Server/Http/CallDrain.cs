@@ -31,9 +31,6 @@ internal sealed class CallDrain : IDisposable
     /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
     public Task Begun => _begun.Task;
 
-    /// <summary>Whether all short calls have finished, and their clients have had time to read the responses.</summary>
-    public bool IsDrained { get; private set; }
-
     public bool IsEndingLongCalls => _endingToken.IsCancellationRequested;
 
     public void Begin() => _begun.TrySetResult();
@@ -48,10 +45,11 @@ internal sealed class CallDrain : IDisposable
     }
 
     /// <summary>Waits until no short call has run for <see cref="SendTime"/>, or until <paramref name="closed"/> completes.</summary>
-    public async Task WaitAsync(DrainWait wait, Task closed)
+    /// <returns>False if <paramref name="wait"/> ended first.</returns>
+    public Task<bool> WaitAsync(DrainWait wait, Task closed)
     {
         var busyAt = Stopwatch.GetTimestamp();
-        IsDrained = await wait.UntilAsync(() =>
+        return wait.UntilAsync(() =>
         {
             if (Volatile.Read(ref _shortCalls) > 0) busyAt = Stopwatch.GetTimestamp();
             return closed.IsCompleted || Stopwatch.GetElapsedTime(busyAt) > SendTime;

@@ -1,4 +1,6 @@
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace ActorQuorum.Server.Listening;
 
@@ -9,16 +11,37 @@ namespace ActorQuorum.Server.Listening;
 /// <remarks>Kestrel's <c>FinOnError</c> switch has the same effect, but it would apply to all servers in the process.</remarks>
 internal sealed class GracefulConnection(ConnectionContext inner, Func<bool> isDraining) : ConnectionWrapper(inner)
 {
-    // The time for a client to read the last GOAWAY frame, which tells it which calls to repeat elsewhere. If the socket were closed
-    // already, the client's next write would fail all these calls.
-    private static readonly TimeSpan s_lingerTime = TimeSpan.FromMilliseconds(100);
+    public override void Abort(ConnectionAbortedException abortReason)
+    {
+        // Kestrel gives no reason when an idle connection's input ends. During a drain, it may have ended that input itself.
+        if (abortReason is null && isDraining()) return;
 
-    // Kestrel's socket transport sends a reset only if the abort has a reason.
-    public override void Abort(ConnectionAbortedException abortReason) => base.Abort(null!);
+        // Kestrel's socket transport sends a reset only if the abort has a reason.
+        base.Abort(null!);
+    }
 
     public override async ValueTask DisposeAsync()
     {
-        if (isDraining()) await Task.Delay(s_lingerTime);
+        if (isDraining() && Features.Get<IConnectionSocketFeature>() is { } feature) await WaitForClientAsync(feature.Socket);
         await base.DisposeAsync();
+    }
+
+    /// <summary>
+    /// Waits until the client closes the connection, or the server aborts it. The client must first read the last GOAWAY frame, which
+    /// tells it which calls to repeat elsewhere. If the socket were closed already, the client's next write would fail all these calls.
+    /// </summary>
+    private async Task WaitForClientAsync(Socket socket)
+    {
+        // The transport stops reading at the client's next bytes.
+        await Task.Delay(Timeout.Infinite, ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            var discarded = new byte[1024];
+            while (await socket.ReceiveAsync(discarded.AsMemory()) > 0) continue;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The connection was reset or aborted.
+        }
     }
 }
