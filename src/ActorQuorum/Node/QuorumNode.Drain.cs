@@ -6,7 +6,6 @@ namespace ActorQuorum;
 /// <content>The steps of a graceful stop that come before <see cref="StopAsync"/>.</content>
 public sealed partial class QuorumNode
 {
-    private static readonly TimeSpan s_successorTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_drainTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>Whether this node is connected to a majority of the voters, or to a leader that may be.</summary>
@@ -27,14 +26,17 @@ public sealed partial class QuorumNode
     {
         if (IsLeader && Status.Members.Count(member => !member.IsLearner) > 1)
         {
+            // The transfer may take one election timeout, and the election two.
+            var timeout = TimeSpan.FromSeconds(Math.Clamp(3 * _options.Election.Timeout.TotalSeconds, 1, 10));
+
             // This node stays until it knows its successor, which may need its vote.
-            _ = HandOverAsync(s_successorTimeout);
-            await new DrainWait(this, s_successorTimeout, cancellationToken)
+            _ = HandOverAsync(timeout);
+            await new DrainWait(this, timeout, cancellationToken)
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(
                     "{Node} found no follower to take over within {Seconds} s. The others will elect a leader",
-                    _options.Name, s_successorTimeout.TotalSeconds);
+                    _options.Name, timeout.TotalSeconds);
         }
 
         await new DrainWait(this, s_drainTimeout, cancellationToken)
