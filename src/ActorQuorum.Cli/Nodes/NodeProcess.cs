@@ -12,7 +12,8 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// <summary>The start of the log line that scripts wait for.</summary>
     public const string Serving = "serving clients at";
 
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromMilliseconds(600);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan ScriptNoticeDelay = TimeSpan.FromMilliseconds(600);
     private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
 
     private readonly QuorumNode _node;
@@ -129,14 +130,14 @@ internal sealed class NodeProcess : IAsyncDisposable
     private async Task<bool> TryStopAsync(Task requestedAgain)
     {
         var stopped = Task.WhenAll(_server.StopAsync(), _node.StopAsync());
-        await Task.WhenAny(stopped, requestedAgain, Task.Delay(StopTimeout));
+        await Task.WhenAny(stopped, requestedAgain, Task.Delay(ScriptNoticeDelay));
         if (!_node.ScriptsEnded.IsCompleted)
         {
             _logger.LogInformation("waiting for a role script");
             await Task.WhenAny(_node.ScriptsEnded, requestedAgain);
-            await Task.WhenAny(stopped, requestedAgain, Task.Delay(StopTimeout));
         }
 
+        await Task.WhenAny(stopped, requestedAgain, Task.Delay(StopTimeout));
         if (!stopped.IsCompleted)
             return false;
         await stopped;
