@@ -57,7 +57,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeN
         var write = await CliAsync(proxy.Address, "put", "cut", "after");
 
         write.ExitCode.ShouldBe(4, write.ToString());
-        write.Errors.ShouldStartWith($"aq: outcome unknown: {proxy.Address}: ");
+        write.Errors.ShouldStartWith($"aq: outcome unknown: {proxy.Address}: no answer within 10 s, despite retries (the last one: ");
         write.Errors.ShouldEndWith("The write may take effect, now or later: read the key before you retry.");
         proxy.Cuts.ShouldBeGreaterThan(1);
         (await _cluster.Nodes[0].RangeAsync(new() { Key = ByteString.CopyFromUtf8("cut") })).Kvs.Sum(pair => pair.Version)

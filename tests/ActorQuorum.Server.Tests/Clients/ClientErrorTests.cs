@@ -1,6 +1,9 @@
+using System.Net;
+using System.Net.Sockets;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Server.Tests.Auth;
+using ActorQuorum.Server.Tests.Endpoints;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Clients;
@@ -40,13 +43,41 @@ public sealed class ClientErrorTests
         rig.Node.BlocksLinearizableQueries = true;
         using var endpoint = new Endpoint(proxy.Address, new Login("root", TestUsers.Root.Password, TimeProvider.System));
 
-        var put = endpoint.CallAsync(
-            static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Put"), null, options, ByteString.Empty),
-            Eventually.Deadline);
+        var put = PutAsync(endpoint);
         await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the login has arrived");
         await proxy.StopAsync();
 
         (await Should.ThrowAsync<CallFailedException>(() => put.InTime())).Failure.ShouldBe(CallFailure.NotSent);
+    }
+
+    [Fact]
+    public async Task A_node_that_stops_during_the_handshake_is_not_only_blamed_on_TLS()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var endpoint = new Endpoint($"{listener.LocalEndpoint}");
+
+        var put = PutAsync(endpoint);
+        (await listener.AcceptSocketAsync().InTime()).Dispose();
+
+        var error = await Should.ThrowAsync<CallFailedException>(() => put.InTime());
+        error.Failure.ShouldBe(CallFailure.NotSent);
+        error.Message.ShouldStartWith("it has just stopped, or it does not accept plaintext connections");
+    }
+
+    [Theory]
+    [InlineData(200)]
+    [InlineData(302)]
+    [InlineData(405)]
+    public async Task A_write_succeeds_at_an_older_host_that_answers_the_method_for_sessions_with_a_page(int status)
+    {
+        await using var program = await WebProgram.StartAsync(app => app.Use(next => context =>
+            context.Request.Path != EtcdMethods.OpenSession.FullName
+                ? next(context)
+                : Microsoft.AspNetCore.Http.Results.Content("<html></html>", "text/html", statusCode: status).ExecuteAsync(context)));
+        using var client = Connect(program.GrpcAddress);
+
+        (await client.Store.PutAsync("a", "1").InTime()).ShouldBe(2);
     }
 
     [Fact]
@@ -94,6 +125,10 @@ public sealed class ClientErrorTests
 
         hung.Node.BlockedCount.ShouldBeLessThanOrEqualTo(1);
     }
+
+    private static Task PutAsync(Endpoint endpoint) => endpoint.CallAsync(
+        static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Put"), null, options, ByteString.Empty),
+        Eventually.Deadline);
 
     private static QuorumClient Connect(string address, string? user = null) => new(new QuorumClientOptions
     {

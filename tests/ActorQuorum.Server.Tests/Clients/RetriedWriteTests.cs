@@ -118,6 +118,26 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_write_waits_for_its_node_if_no_endpoint_has_a_leader()
+    {
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [_server.Address, _server.Address], RequestTimeout = Eventually.Deadline });
+        await client.Store.PutAsync("a", "1").InTime();
+        _lossy.HasLeader = false;
+        _lossy.Errors.Enqueue(QuorumError.NoLeader);
+        _lossy.Errors.Enqueue(QuorumError.Overloaded);
+        _lossy.BeforeError = () =>
+        {
+            var before = _lossy.StatusReads;
+            _lossy.BeforeError = () => Task.CompletedTask;
+            return Eventually.ShouldBeAsync(() => _lossy.StatusReads > before + 8, "the client checks the endpoints a second time");
+        };
+
+        // After an abandoned attempt, the client could not report any error that means no effect.
+        (await GetErrorAsync(client.Store.PutAsync("a", "2"))).Error.ShouldBe(QuorumError.Overloaded);
+    }
+
+    [Fact]
     public async Task A_large_result_that_was_lost_is_not_reported_as_a_refusal()
     {
         _lossy.Errors.Enqueue(QuorumError.OutcomeUnknown);
@@ -234,11 +254,24 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     /// <summary>Fails the next commands with the queued errors. Only with an unknown outcome is the command applied first.</summary>
     private sealed class LossyNode(QuorumNode node) : IQuorumNode
     {
+        private int _statusReads;
+
         public System.Collections.Concurrent.ConcurrentQueue<QuorumError> Errors { get; } = new();
 
         public Func<Task> BeforeError { get; set; } = () => Task.CompletedTask;
 
-        public NodeStatus Status => node.Status;
+        public bool HasLeader { get; set; } = true;
+
+        public int StatusReads => Volatile.Read(ref _statusReads);
+
+        public NodeStatus Status
+        {
+            get
+            {
+                Interlocked.Increment(ref _statusReads);
+                return HasLeader ? node.Status : node.Status with { Leader = default };
+            }
+        }
 
         public Task Completion => node.Completion;
 

@@ -22,7 +22,7 @@ internal sealed class WebProgram : IAsyncDisposable
         var urls = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses;
         string[] addresses = [.. urls.Select(text => new Uri(text).Authority)];
         Json = new(addresses[0]);
-        Grpc = new(addresses[1]);
+        Grpc = new(GrpcAddress = addresses[1]);
     }
 
     public IServiceProvider Services => _app.Services;
@@ -30,6 +30,8 @@ internal sealed class WebProgram : IAsyncDisposable
     public JsonClient Json { get; }
 
     public WireClient Grpc { get; }
+
+    public string GrpcAddress { get; }
 
     public static NodeOptions Options() => new()
     {
