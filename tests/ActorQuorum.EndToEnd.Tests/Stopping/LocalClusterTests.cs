@@ -60,10 +60,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         cluster.Type("q");
 
         (await cluster.WaitForExitAsync()).ShouldBe(0);
-
-        // On a busy machine, a node may hit its stop timeout instead of stopping cleanly.
-        foreach (var name in (string[])["n1", "n2", "n3"])
-            cluster.Output.ShouldMatch($"{name} (stopped|did not stop within )");
+        foreach (var name in (string[])["n1", "n2", "n3"]) cluster.Output.ShouldContain($"{name} stopped", customMessage: cluster.Output);
     }
 
     [Fact]

@@ -8,14 +8,12 @@ using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Stopping;
 
-public sealed class RollingRestartTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+public sealed class RollingRestartTests
 {
     private const int WritersPerNode = 4;
 
-    // The drain has time limits, which a stalled machine can exceed. Without the drain, every round fails.
-    private const int Rounds = 8;
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
 
-    private readonly RealCluster _cluster = three.Cluster;
     private readonly ConcurrentQueue<string> _failures = new();
     private int _writes;
 
@@ -23,24 +21,23 @@ public sealed class RollingRestartTests(ThreeNodes three) : IClassFixture<ThreeN
     public async Task A_rolling_restart_fails_no_write()
     {
         Skip.If(OperatingSystem.IsWindows(), "Windows has no SIGTERM.");
-        for (var round = 1; round <= Rounds && (round == 1 || !_failures.IsEmpty); round++)
-        {
-            _failures.Clear();
-            var leader = await _cluster.LeaderAsync();
-            foreach (var node in _cluster.Nodes.OrderBy(node => node != leader)) await RestartUnderLoadAsync(node);
-        }
+        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader + "actorquorum.limits.request-timeout = 1m");
+        await cluster.StartAsync();
+        var leader = await cluster.LeaderAsync();
 
-        _failures.ShouldBeEmpty();
+        foreach (var node in cluster.Nodes.OrderBy(node => node != leader)) await RestartUnderLoadAsync(cluster, node);
     }
 
-    private async Task RestartUnderLoadAsync(RealNode node)
+    private async Task RestartUnderLoadAsync(RealCluster cluster, RealNode node)
     {
         using var done = new CancellationTokenSource();
-        using var client = new QuorumClient([node.ClientAddress, .. _cluster.Endpoints.Split(',')]);
-        Endpoint[] endpoints = [.. _cluster.Nodes.Select(member => new Endpoint(member.ClientAddress))];
-        var writers = endpoints.SelectMany(endpoint => Enumerable.Range(0, WritersPerNode).Select(_ => CreateSinglePut(endpoint)))
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [node.ClientAddress, .. cluster.Endpoints.Split(',')], RequestTimeout = s_timeout });
+        Endpoint[] endpoints = [.. cluster.Nodes.Select(member => new Endpoint(member.ClientAddress))];
+        foreach (var endpoint in endpoints) await Eventually.GetAsync("the client is connected", async () => await PutOnceAsync(endpoint));
+        var writers = endpoints.SelectMany(endpoint => Enumerable.Repeat<Func<Task>>(() => PutOnceAsync(endpoint), WritersPerNode))
             .Append(() => client.Store.PutAsync("retried", "v"))
-            .Select(write => RepeatAsync(write, done.Token)).ToArray();
+            .Select(write => RepeatAsync(write, node, done.Token)).ToArray();
         var target = Volatile.Read(ref _writes) + 300;
         await Eventually.HoldsAsync("the writers are busy", () => Volatile.Read(ref _writes) > target);
 
@@ -50,16 +47,17 @@ public sealed class RollingRestartTests(ThreeNodes three) : IClassFixture<ThreeN
         await done.CancelAsync();
         await Task.WhenAll(writers);
         Array.ForEach(endpoints, endpoint => endpoint.Dispose());
+        _failures.ShouldBeEmpty(cluster.Describe());
         node.Start();
         await node.WaitForStartupAsync();
         await Eventually.HoldsAsync($"{node.Name} has caught up", async () => await node.GetAsync("once") is not null);
     }
 
     /// <summary>Like etcd's clients, this never repeats a write that it has sent.</summary>
-    private static Func<Task> CreateSinglePut(Endpoint endpoint) => () => endpoint.CallAsync(
-        (node, options) => node.KV.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("once") }, options), TimeSpan.FromMinutes(1));
+    private static Task<PutResponse> PutOnceAsync(Endpoint endpoint) => endpoint.CallAsync(
+        (node, options) => node.KV.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("once") }, options), s_timeout);
 
-    private async Task RepeatAsync(Func<Task> write, CancellationToken done)
+    private async Task RepeatAsync(Func<Task> write, RealNode stopping, CancellationToken done)
     {
         try
         {
@@ -71,8 +69,9 @@ public sealed class RollingRestartTests(ThreeNodes three) : IClassFixture<ThreeN
         }
         catch (Exception e) when (e is CallFailedException or QuorumException)
         {
-            // If the connection is refused, a client uses another member.
-            if (e is not CallFailedException { Failure: CallFailure.NotSent }) _failures.Enqueue(e.Message);
+            // If the stopping node refuses the connection, a client uses another member.
+            if (e is not CallFailedException { Failure: CallFailure.NotSent } refused || refused.Address != stopping.ClientAddress)
+                _failures.Enqueue(e.Message);
         }
     }
 }

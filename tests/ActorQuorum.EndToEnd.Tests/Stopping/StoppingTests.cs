@@ -6,8 +6,6 @@ namespace ActorQuorum.EndToEnd.Tests.Stopping;
 [Trait("Row", "QC-7")]
 public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 {
-    private const int Attempts = 3;
-
     private readonly RealCluster _cluster = three.Cluster;
 
     [SkippableTheory]
@@ -17,24 +15,16 @@ public sealed class StoppingTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     public async Task Typing_q_or_a_signal_hands_over_leadership_and_exits(int? signal)
     {
         Skip.If(signal is not null && OperatingSystem.IsWindows(), "Windows has no such signals.");
-        for (var attempt = 1; ; attempt++)
-        {
-            var leader = await _cluster.LeaderAsync();
-            var process = leader.Process!;
+        var leader = await _cluster.LeaderAsync();
 
-            if (signal is null) process.Type("q");
-            else Signals.Send(process.Id, signal.Value);
+        if (signal is null) leader.Process!.Type("q");
+        else Signals.Send(leader.Process!.Id, signal.Value);
 
-            (await process.WaitForExitAsync()).ShouldBe(0);
-            var next = await _cluster.LeaderAsync();
-            leader.Start();
-            await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
-
-            // Retry, because the leader waits only one second for its successor, which can be too short if the machine stalls.
-            if (attempt < Attempts && process.Output.Contains("others will elect a leader", StringComparison.Ordinal)) continue;
-            await next.Process!.WaitForOutputAsync($"{leader.Name} is handing over");
-            return;
-        }
+        (await leader.Process.WaitForExitAsync()).ShouldBe(0);
+        var next = await _cluster.LeaderAsync();
+        leader.Start();
+        await Eventually.HoldsAsync("the node is still a member", async () => await leader.StatusAsync() is { Leader: not 0 });
+        await next.Process!.WaitForOutputAsync($"{leader.Name} is handing over");
     }
 
     [Fact]
