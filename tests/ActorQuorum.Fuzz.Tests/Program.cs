@@ -16,11 +16,13 @@ var count = long.Parse(args[1], CultureInfo.InvariantCulture);
 var name = args.ElementAtOrDefault(2) ?? "";
 var findings = 0;
 var coverage = new Coverage();
+var seed = Random.Shared.Next();
+Console.WriteLine($"seed {seed}\n");
 Console.WriteLine("| decoder | inputs | accepted | branches | seconds | findings |\n| --- | ---: | ---: | ---: | ---: | ---: |");
 foreach (var target in AllTargets.List.Where(target => target.Name.StartsWith(name, StringComparison.Ordinal)))
 {
     coverage.Restart();
-    var run = new FuzzRun(target, Random.Shared.Next(), coverage);
+    var run = new FuzzRun(target, seed, coverage);
     using var watchdog = new Timer(_ => StopIfStuck(run), null, timeout, timeout);
     var clock = Stopwatch.StartNew();
     run.Execute(count);

@@ -30,27 +30,27 @@ public sealed class QuorumSingletonTests
             await hosts[node].StartAsync().InTime();
         }
 
-        QuorumNode leader = null!;
-        await Leadership.CheckAsync(quorum.Nodes, async found =>
-        {
-            leader = found;
-            (await AskAllProxiesAsync()).Distinct().ShouldBe([GetAddress(leader)]);
-        });
+        var leader = await WaitForSingletonAsync();
 
         // The singleton must stop with its node, even though the actor system keeps running.
         await leader.StopAsync();
-        var survivors = quorum.Nodes.Where(node => node != leader).ToArray();
         hosts.Remove(leader, out var stopped);
-        await Leadership.CheckAsync(survivors, async next =>
-        {
-            (await AskAllProxiesAsync()).Distinct().ShouldBe([GetAddress(next)]);
-            await Eventually.ShouldBeAsync(() => runs.Running.SequenceEqual([GetAddress(next)]), "the other singletons have stopped");
-        });
+        await WaitForSingletonAsync();
         tokens.Last().ShouldBeGreaterThan(tokens.First());
         foreach (var host in hosts.Values.Append(stopped!))
         {
             await host.StopAsync().InTime();
             host.Dispose();
+        }
+
+        async Task<QuorumNode> WaitForSingletonAsync()
+        {
+            QuorumNode found = null!;
+            await Eventually.ShouldBeAsync(
+                async () => GetAddress(found = await quorum.LeaderAsync(hosts.Keys)) is var address
+                    && runs.Running.SequenceEqual([address]) && (await AskAllProxiesAsync()).All(answer => answer == address),
+                "only the leader runs the singleton, and all proxies reach it");
+            return found;
         }
 
         string GetAddress(QuorumNode node) => Clerk.GetAddress(hosts[node].Services.GetRequiredService<ActorSystem>());

@@ -31,13 +31,11 @@ public sealed class QuorumHostingTests
     [Fact]
     public async Task Health_checks_report_readiness_and_leadership()
     {
-        await using var quorum = await InMemoryCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         IHost[] hosts = [.. await Task.WhenAll(quorum.Nodes.Select(StartAsync))];
-        await Leadership.CheckAsync(quorum.Nodes, async leader =>
-        {
-            foreach (var (node, host) in quorum.Nodes.Zip(hosts))
-                await ShouldBecomeAsync(host, HealthStatus.Healthy, node == leader ? HealthStatus.Healthy : HealthStatus.Unhealthy);
-        });
+        var leader = await Leadership.LeaderAsync(quorum.Nodes);
+        foreach (var (node, host) in quorum.Nodes.Zip(hosts))
+            await ShouldBecomeAsync(host, HealthStatus.Healthy, node == leader ? HealthStatus.Healthy : HealthStatus.Unhealthy);
 
         foreach (var other in quorum.Nodes.Skip(1)) await other.StopAsync();
         await ShouldBecomeAsync(hosts[0], HealthStatus.Unhealthy, HealthStatus.Unhealthy);

@@ -9,6 +9,7 @@ namespace OldPrograms;
 internal sealed class UnreliableNetwork(int lostPerHundred = 0)
 {
     private readonly ConcurrentDictionary<string, Channel<ReadOnlyMemory<byte>>> _inboxes = new();
+    private readonly Random _random = new(1);
 
     public ConcurrentDictionary<MemberId, IFrameReceiver> Receivers { get; } = new();
 
@@ -45,7 +46,9 @@ internal sealed class UnreliableNetwork(int lostPerHundred = 0)
         {
             if (!_addresses.TryGetValue(to, out var address) || !network._inboxes.TryGetValue(address, out var inbox)) return false;
             network.Sent.Enqueue((to, frame));
-            return Random.Shared.Next(100) < lostPerHundred || (inbox.Writer.TryWrite(frame) && inbox.Writer.TryWrite(frame));
+            lock (network._random)
+                if (network._random.Next(100) < lostPerHundred) return true;
+            return inbox.Writer.TryWrite(frame) && inbox.Writer.TryWrite(frame);
         }
 
         public async ValueTask DisposeAsync()

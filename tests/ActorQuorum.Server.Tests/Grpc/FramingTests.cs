@@ -48,7 +48,7 @@ public sealed class FramingTests
     {
         await using var rig = await ServerRig.OpenAsync();
         var value = new byte[new LimitOptions().RequestSizeBytes - 100];
-        Random.Shared.NextBytes(value);
+        new Random(1).NextBytes(value);
         var put = new PutRequest { Key = s_put.Key, Value = ByteString.CopyFrom(value) };
         (await rig.Client.CallAsync(ServerRig.Put, put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
         var range = await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = s_put.Key });

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
 using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -15,6 +14,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
 {
     private readonly string _directory = Path.Combine(AppContext.BaseDirectory, "nodes", Guid.NewGuid().ToString("n"));
     private readonly List<QuorumNode> _nodes = [];
+    private ElectionOptions _election = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -63,34 +63,33 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     [Trait("Row", "RP-5")]
     public async Task A_node_can_be_inspected()
     {
+        _election = new() { Timeout = Leadership.SteadyTimeout };
         var nodes = await StartClusterAsync(3);
-        await Leadership.CheckAsync(nodes, async leader =>
-        {
-            await leader.ProposeAsync(Put("a", "1"));
+        var leader = await WaitForLeaderAsync(nodes);
+        await leader.ProposeAsync(Put("a", "1"));
 
-            var inspection = await InspectAsync(leader);
+        var inspection = await leader.InspectAsync();
 
-            inspection.Status.Role.ShouldBe(Role.Leader);
-            inspection.Vote.ShouldBe(leader.Status.Self.Id);
-            inspection.FirstIndex.ShouldBe(1);
-            inspection.LastTerm.ShouldBe(inspection.Status.Term);
-            inspection.Status.AppliedIndex.ShouldBeInRange(2, inspection.Status.CommitIndex);
-            inspection.DurableIndex.ShouldBeInRange(inspection.Status.AppliedIndex, inspection.Status.LastIndex);
-            inspection.Followers.Select(follower => follower.Id).Order()
-                .ShouldBe(nodes.Where(node => node != leader).Select(node => node.Status.Self.Id).Order());
-            inspection.Followers.Count(follower => follower.MatchIndex >= inspection.Status.CommitIndex).ShouldBePositive();
-            inspection.Peers.Count.ShouldBe(2);
-            inspection.Queues.Select(queue => queue.Name).ShouldBe(
-            [
-                "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots",
-                "requests pending", "requests leaderless",
-                "disk gathering", "disk writing", "reads behind apply",
-            ]);
+        inspection.Status.Role.ShouldBe(Role.Leader);
+        inspection.Vote.ShouldBe(leader.Status.Self.Id);
+        inspection.FirstIndex.ShouldBe(1);
+        inspection.LastTerm.ShouldBe(inspection.Status.Term);
+        inspection.Status.AppliedIndex.ShouldBeInRange(2, inspection.Status.CommitIndex);
+        inspection.DurableIndex.ShouldBeInRange(inspection.Status.AppliedIndex, inspection.Status.LastIndex);
+        inspection.Followers.Select(follower => follower.Id).Order()
+            .ShouldBe(nodes.Where(node => node != leader).Select(node => node.Status.Self.Id).Order());
+        inspection.Followers.Count(follower => follower.MatchIndex >= inspection.Status.CommitIndex).ShouldBePositive();
+        inspection.Peers.Count.ShouldBe(2);
+        inspection.Queues.Select(queue => queue.Name).ShouldBe(
+        [
+            "mailbox node", "mailbox clock", "mailbox election", "mailbox storage", "mailbox snapshots",
+            "requests pending", "requests leaderless",
+            "disk gathering", "disk writing", "reads behind apply",
+        ]);
 
-            var follower = await InspectAsync(nodes.First(node => node != leader));
-            follower.Followers.ShouldBeEmpty();
-            follower.Status.Leader.ShouldBe(leader.Status.Self.Id);
-        });
+        var follower = await nodes.First(node => node != leader).InspectAsync();
+        follower.Followers.ShouldBeEmpty();
+        follower.Status.Leader.ShouldBe(leader.Status.Self.Id);
     }
 
     [Fact]
@@ -200,8 +199,6 @@ public sealed class QuorumNodeTests : IAsyncLifetime
 
     private static Task<QuorumNode> WaitForLeaderAsync(QuorumNode[] nodes) => Leadership.LeaderAsync(nodes);
 
-    private static Task<NodeInspection> InspectAsync(QuorumNode node) => Retry.WhileAsync(() => node.InspectAsync(), QuorumError.TimedOut);
-
     private static MemberContact[] Members(int count) =>
         [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];
 
@@ -225,6 +222,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
                 ClusterName = "test",
                 Members = members,
                 Limits = limits,
+                Election = _election,
                 Log = log ?? new(),
             },
             NullLoggerFactory.Instance);

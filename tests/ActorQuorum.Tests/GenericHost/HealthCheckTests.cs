@@ -11,7 +11,7 @@ public sealed class HealthCheckTests
     [Fact]
     public async Task A_node_is_ready_while_it_reaches_a_leader_and_only_one_node_is_the_leader()
     {
-        await using var cluster = new InMemoryCluster(3);
+        await using var cluster = new InMemoryCluster(3) { ElectionTimeout = Leadership.SteadyTimeout };
         ServiceProvider[] providers = [.. new[] { "n1", "n2", "n3" }.Select(name =>
         {
             var services = new ServiceCollection().AddLogging().AddActorQuorum(cluster.Options(name));
@@ -19,22 +19,20 @@ public sealed class HealthCheckTests
             return services.BuildServiceProvider();
         })];
         QuorumNode[] nodes = [.. providers.Select(provider => provider.GetRequiredService<QuorumNode>())];
-        await Leadership.CheckAsync(nodes, async leader =>
-        {
-            // Retry, because a check times out after one second and a busy machine can take longer.
-            HealthReport[] reports = [];
-            await Eventually.ShouldBeAsync(
-                async () => (reports = await Task.WhenAll(providers.Select(CheckAsync)))
-                    .All(report => report.Entries["actorquorum"].Status == HealthStatus.Healthy),
-                "all nodes are ready");
-            reports.Select(report => report.Entries["actorquorum-leader"].Status == HealthStatus.Healthy)
-                .ShouldBe(nodes.Select(node => node == leader));
-            reports[Array.FindIndex(nodes, node => node != leader)].Entries["actorquorum-leader"].Description
-                .ShouldBe($"The leader is {leader.Status.Self.Name}.");
-        });
+        var leader = await Leadership.LeaderAsync(nodes);
+
+        // A node is ready only if it can read within a second, which a busy machine can prevent for a while.
+        HealthReport[] reports = [];
+        await Eventually.ShouldBeAsync(
+            async () => (reports = await Task.WhenAll(providers.Select(CheckAsync)))
+                .All(report => report.Entries["actorquorum"].Status == HealthStatus.Healthy),
+            "all nodes are ready");
+        reports.Select(report => report.Entries["actorquorum-leader"].Status == HealthStatus.Healthy)
+            .ShouldBe(nodes.Select(node => node == leader));
+        reports[Array.FindIndex(nodes, node => node != leader)].Entries["actorquorum-leader"].Description
+            .ShouldBe($"The leader is {leader.Status.Self.Name}.");
 
         // One node out of three is not a quorum.
-        var leader = await cluster.LeaderAsync(nodes);
         foreach (var node in nodes.Where(node => node != leader)) await node.StopAsync();
         await Eventually.ShouldBeAsync(() => !leader.IsLeader, "the leader steps down");
         var reportWithoutQuorum = await CheckAsync(providers[Array.IndexOf(nodes, leader)]);

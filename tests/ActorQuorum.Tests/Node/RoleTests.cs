@@ -3,28 +3,16 @@ namespace ActorQuorum.Tests.Node;
 public sealed class RoleTests
 {
     [Fact]
-    public async Task A_reader_gets_the_current_role_first()
+    public async Task A_reader_gets_the_current_role_first_and_a_slow_reader_gets_the_latest_role()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
-        await Leadership.CheckAsync(cluster.Nodes, async leader =>
-        {
-            foreach (var node in cluster.Nodes)
-            {
-                await foreach (var role in node.RoleChanges())
-                {
-                    (role.Leader, role.Term).ShouldBe((leader.Status.Self, leader.Status.Term));
-                    role.IsLeader.ShouldBe(node == leader);
-                    break;
-                }
-            }
-        });
-    }
-
-    [Fact]
-    public async Task A_slow_reader_always_gets_the_latest_role()
-    {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         var leader = await cluster.LeaderAsync();
+        foreach (var node in cluster.Nodes)
+        {
+            var role = await node.RoleChanges().FirstAsync();
+            (role.Leader, role.Term, role.IsLeader).ShouldBe((leader.Status.Self, leader.Status.Term, node == leader));
+        }
+
         var watched = cluster.Nodes.First(node => node != leader);
         await using var roles = watched.RoleChanges().GetAsyncEnumerator();
         (await roles.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
@@ -39,12 +27,8 @@ public sealed class RoleTests
         }
 
         var latest = await cluster.LeaderAsync();
-        var latestTerm = latest.Status.Term;
         (await roles.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
-
-        // Yet another leader may have been elected meanwhile.
-        roles.Current.Term.ShouldBeGreaterThanOrEqualTo(latestTerm);
-        if (roles.Current.Term == latestTerm) roles.Current.Leader.ShouldBe(latest.Status.Self);
+        (roles.Current.Leader, roles.Current.Term).ShouldBe((latest.Status.Self, latest.Status.Term));
     }
 
     [Fact]
@@ -85,24 +69,21 @@ public sealed class RoleTests
     [Trait("Row", "CO-6")]
     public async Task A_known_leader_without_a_connection_is_reported_as_unreachable()
     {
-        await using var cluster = new InMemoryCluster(3);
+        await using var cluster = new InMemoryCluster(3) { ElectionTimeout = Leadership.SteadyTimeout };
         foreach (var name in new[] { "n1", "n2", "n3" })
             await cluster.StartAsync(name, change: options => options with
             {
                 Limits = options.Limits with { RequestTimeout = TimeSpan.FromMilliseconds(300) },
             });
-        await Leadership.CheckAsync(cluster.Nodes, async leader =>
-        {
-            // The follower still receives messages from the leader, but cannot send to it.
-            var follower = cluster.Nodes.First(node => node != leader);
-            await cluster.CutAsync(follower, leader);
-            var failure = await Record.ExceptionAsync(
-                () => Retry.WhileAsync(() => follower.Store.PutAsync("k", "v"), QuorumError.NoLeader));
-            cluster.Network.Heal(follower, leader);
-            var error = failure.ShouldBeOfType<QuorumException>();
-            error.Error.ShouldBe(QuorumError.LeaderUnreachable);
-            error.Message.ShouldContain(leader.Status.Self.Name);
-        });
+        var leader = await cluster.LeaderAsync();
+
+        // The follower still receives messages from the leader, but cannot send to it.
+        var follower = cluster.Nodes.First(node => node != leader);
+        await cluster.CutAsync(follower, leader);
+
+        var error = await Should.ThrowAsync<QuorumException>(() => follower.Store.PutAsync("k", "v").InTime());
+        error.Error.ShouldBe(QuorumError.LeaderUnreachable);
+        error.Message.ShouldContain(leader.Status.Self.Name);
     }
 
     /// <summary>The node gets messages from the leader before it has the log entry that attached this leader.</summary>

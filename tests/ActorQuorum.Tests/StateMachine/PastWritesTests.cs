@@ -194,19 +194,19 @@ public sealed class PastWritesTests
     [Fact]
     public void The_state_check_sees_a_different_session_once_it_is_sealed()
     {
-        ulong? Hash(long session)
+        ulong? Hash(long session, long laterSession)
         {
             (_store, _index) = (NewStore(), 1);
             Apply(Numbered(Put("a"), 1, session: session));
             Apply(PastWrites.EncodeForget(0, 0));
-            Apply(Numbered(Put("later"), 1, session: Random.Shared.NextInt64()));
+            Apply(Numbered(Put("later"), 1, session: laterSession));
             using var scan = new DigestScan(_store.View, revision: 2);
             scan.Advance(long.MaxValue).ShouldBeFalse();
             return scan.Finish();
         }
 
-        Hash(1).ShouldBe(Hash(1));
-        Hash(1).ShouldNotBe(Hash(2));
+        Hash(1, 7).ShouldBe(Hash(1, 8));
+        Hash(1, 7).ShouldNotBe(Hash(2, 7));
     }
 
     [Fact]

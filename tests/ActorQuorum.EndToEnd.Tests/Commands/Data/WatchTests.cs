@@ -18,7 +18,7 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await watch.WaitForOutputAsync("kill/before");
         for (var i = 0; i < 20; i++) await watched.PutAsync("kill/key", $"value {i}");
         await watched.KillAsync();
-        await Eventually.HoldsAsync("the others accept writes", () => TryPutAsync(others[0]), _cluster.Describe);
+        await Eventually.GetAsync("the others accept writes", async () => await others[0].PutAsync("other", ""), _cluster.Describe);
         for (var i = 20; i < 40; i++) await others[i % 2].PutAsync("kill/key", $"value {i}");
         await watch.WaitForOutputAsync("value 39");
 
@@ -51,19 +51,6 @@ public sealed class WatchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         (watch.ExitCode, watch.Errors).ShouldBe(
             (1, "aq: cannot watch from revision 1: it has been compacted. "
                 + $"To start from the oldest available revision, use --rev {revision}"));
-    }
-
-    private static async Task<bool> TryPutAsync(RealNode node)
-    {
-        try
-        {
-            await node.PutAsync("other", "");
-            return true;
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            return false;
-        }
     }
 
     private static async Task<string> PrintAsync(RealNode node, long revision, string format, int lines)

@@ -1,4 +1,3 @@
-using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
@@ -75,7 +74,7 @@ public sealed class DisasterTests
         foreach (var node in cluster.Nodes.Skip(1)) node.Start();
         await WaitForWriteAsync(cluster, cluster.Nodes[1], "meanwhile");
         await Eventually.HoldsAsync(
-            "the founder has caught up", async () => await TryGetLocalAsync(founder, "meanwhile") == "1", cluster.Describe);
+            "the founder has caught up", async () => await founder.GetAsync("meanwhile", serializable: true) == "1", cluster.Describe);
         (await founder.GetAsync("before")).ShouldBe("1");
         await cluster.Nodes[1].KillAsync();
         await WaitForWriteAsync(cluster, founder, "with its vote");
@@ -103,16 +102,4 @@ public sealed class DisasterTests
                 && result.Output.Replace(" ", "", StringComparison.Ordinal).Split("\"voter\":true").Length - 1 == voters;
         },
         cluster.Describe);
-
-    private static async Task<string?> TryGetLocalAsync(RealNode node, string key)
-    {
-        try
-        {
-            return await node.GetAsync(key, serializable: true);
-        }
-        catch (CallFailedException)
-        {
-            return null;
-        }
-    }
 }

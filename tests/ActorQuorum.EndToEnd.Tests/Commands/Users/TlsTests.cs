@@ -117,11 +117,8 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         await local.WaitForExitAsync();
     }
 
-    /// <summary>Runs a command, and retries if it hits the two-second connect timeout on a busy machine.</summary>
-    private static Task<CliProcess> ConnectAsync(params string[] words) => Eventually.GetAsync("it connects in time", async () =>
-        await CliProcess.RunAsync(words) is var result && result.Errors.Contains("no connection in ", StringComparison.Ordinal)
-            ? null
-            : result);
+    /// <summary>Leaves the client time to connect again, because one connection may take only two seconds.</summary>
+    private static Task<CliProcess> ConnectAsync(params string[] words) => CliProcess.RunAsync([.. words, "--timeout", "40s"]);
 
     private Task<CliProcess> AqAsync(string user, params IEnumerable<string> words) =>
         CliProcess.RunAsync([.. words, .. cluster.Options(user), "--endpoints", cluster.Endpoints]);

@@ -4,6 +4,7 @@ using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Voting;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
@@ -66,13 +67,11 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
     [Fact]
     public void A_constant_election_message_is_ignored()
     {
-        _election.Tell(new FromPeer(s_members[1].Id, new ProcessorsRequest(1)));
-        for (var i = 0; i < 100; i++)
-        {
-            _time.Advance(s_timeout);
-            _election.Tell(Tick.Instance);
-        }
+        _election.Tell(new FromPeer(s_members[1].Id, new Ballot(new GoodbyeAcknowledged(s_members[1].Id, s_members[0].Id))));
+        _lifetime.Failure.ShouldBeNull();
+        _others.HasMessages.ShouldBeFalse();
 
+        Advance(2 * s_timeout);
         _others.FishForMessage(message => message is RequestVote);
     }
 

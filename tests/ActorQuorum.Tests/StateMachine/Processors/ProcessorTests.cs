@@ -343,12 +343,13 @@ public sealed class ProcessorTests
     public void A_damaged_command_returns_an_error_instead_of_throwing()
     {
         var rig = new ProcessorRig(("a", (_, _) => default));
-        foreach (var bytes in new byte[][] { [1, 6], [1, 6, 0x0A], [1, 6, 0x0A, 200], [1, 6, 0x12, 1, 1], [1, 6, 0xFF, 0xFF] })
-        {
-            var result = rig.Apply(bytes);
-            result.Code.ShouldBeOneOf(3, 13);
-            result.Revision.ShouldBe(1);
-        }
+        byte[][] commands = [[1, 6], [1, 6, 0x0A], [1, 6, 0x0A, 200], [1, 6, 0x12, 1, 1], [1, 6, 0xFF, 0xFF]];
+
+        var results = Array.ConvertAll(commands, bytes => rig.Apply(bytes));
+
+        // The two commands that are valid messages lack a name.
+        results.Select(result => result.Code).ShouldBe([3, 13, 13, 3, 13]);
+        results.ShouldAllBe(result => result.Revision == 1);
     }
 
     [Fact]
