@@ -90,6 +90,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeServices(options, loggers, builder, roles) { Opening = opening };
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
+        if (builder.Machine is var (time, files, _)) services = services with { Time = time, Files = files };
         var node = new QuorumNode(services);
         try
         {

@@ -40,6 +40,9 @@ internal sealed class NodeEnvironment : IAsyncDisposable
     /// <summary>The program's frame transport, if it has one.</summary>
     public FrameNetwork? Frames { get; private init; }
 
+    /// <summary>Replaces the disk threads. Set it before the actors start.</summary>
+    public Func<IDiskThread>? StartOtherDisk { get; set; }
+
     public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
 
     /// <summary>Creates the actor system and listens for peers. Their messages are refused until <see cref="Open"/>.</summary>
@@ -104,8 +107,9 @@ internal sealed class NodeEnvironment : IAsyncDisposable
         if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);
     }
 
-    private DiskThread StartDisk(string name)
+    private IDiskThread StartDisk(string name)
     {
+        if (StartOtherDisk is { } start) return start();
         var disk = new DiskThread(Lifetime, name);
         _disks.Add(disk);
         return disk;

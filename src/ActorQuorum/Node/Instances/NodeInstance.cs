@@ -106,6 +106,7 @@ internal sealed partial class NodeInstance
         {
             environment = await NodeEnvironment.StartAsync(services, identity, storage, () => machine.Level, cancellationToken)
                 .ConfigureAwait(false);
+            environment.StartOtherDisk = services.Builder.Machine?.StartDisk;
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
             var setup = new NodeSetup(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)
             {

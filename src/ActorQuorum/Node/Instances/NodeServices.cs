@@ -23,7 +23,7 @@ internal sealed record NodeServices(NodeOptions Options, ILoggerFactory Loggers,
 
     public MemoryBudget Memory { get; } = MemoryBudget.Create(Options.Limits.ClientMemoryBytes);
 
-    public IFileSystem Files { get; } = new LocalFileSystem();
+    public IFileSystem Files { get; init; } = new LocalFileSystem();
 
     public TimeProvider Time { get; init; } = NodeTime.Instance;
 

@@ -1,4 +1,6 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Processors;
 using Microsoft.Extensions.Logging;
@@ -11,6 +13,9 @@ public sealed partial class QuorumBuilder
     private readonly Dictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
     internal bool StopsHostOnFailure { get; private set; }
+
+    /// <summary>Replaces the clock, the files and the disk threads. Only tests set it.</summary>
+    internal (TimeProvider Time, IFileSystem Files, Func<IDiskThread> StartDisk)? Machine { get; set; }
 
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
