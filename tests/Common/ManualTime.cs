@@ -31,7 +31,7 @@ internal sealed class ManualTime : TimeProvider
         {
             _now += by.Ticks;
             due = [.. _timers.Where(t => t.Due <= _now)];
-            Array.ForEach(due, t => t.Due = null);
+            Array.ForEach(due, t => t.Due = _now + t.Period);
         }
 
         Array.ForEach(due, t => t.Fire());
@@ -42,7 +42,6 @@ internal sealed class ManualTime : TimeProvider
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        period.ShouldBe(Timeout.InfiniteTimeSpan, "This clock has no periodic timers.");
         var timer = new ManualTimer(this, callback, state);
         lock (_gate)
         {
@@ -57,6 +56,8 @@ internal sealed class ManualTime : TimeProvider
     {
         public long? Due { get; set; }
 
+        public long? Period { get; private set; }
+
         public void Fire() => callback(state);
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
@@ -64,6 +65,7 @@ internal sealed class ManualTime : TimeProvider
             lock (owner._gate)
             {
                 Due = dueTime == Timeout.InfiniteTimeSpan ? null : owner._now + dueTime.Ticks;
+                Period = period > TimeSpan.Zero ? period.Ticks : null;
                 return true;
             }
         }

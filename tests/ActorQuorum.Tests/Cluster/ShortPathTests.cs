@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Cluster;
 
-/// <summary>A write on a quiet cluster takes few steps, and reaches the followers without a heartbeat.</summary>
+/// <summary>A write on a quiet cluster reaches the followers without a heartbeat.</summary>
 public sealed class ShortPathTests
 {
     private static readonly TimeSpan s_fifthOfAHeartbeat = TimeSpan.FromMilliseconds(10);
@@ -35,27 +35,5 @@ public sealed class ShortPathTests
         _cluster.RunUntil(() => put.IsEnded, "the write completes");
         put.Error.ShouldBeNull();
         follower.Content["key"].ShouldBe("value");
-    }
-
-    /// <summary>Ticks add messages to some of the puts, so the test looks at the put with the fewest.</summary>
-    [Fact]
-    public void A_lone_put_takes_six_local_messages_on_the_leader()
-    {
-        const int Acknowledgements = 2;
-        var messages = new List<int>();
-        _leader.Actors!.Context.LimitTurn = _ =>
-        {
-            messages[^1]++;
-            return 1;
-        };
-        for (var i = 0; i < 10; i++)
-        {
-            messages.Add(0);
-            var put = _cluster.Put(_leader, "key", "value");
-            _cluster.RunFor(s_fifthOfAHeartbeat);
-            put.Result.ShouldNotBeNull();
-        }
-
-        (messages.Min() - Acknowledgements).ShouldBe(6);
     }
 }

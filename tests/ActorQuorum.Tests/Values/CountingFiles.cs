@@ -2,12 +2,19 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>Counts the bytes that are read from and written to value files, or files with another suffix.</summary>
+/// <summary>Counts the reads, writes and flushes of value files, or of files with another suffix.</summary>
 internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") : IFileSystem
 {
     public long ReadBytes { get; private set; }
 
     public long WrittenBytes { get; private set; }
+
+    public long Writes { get; private set; }
+
+    public long Flushes { get; private set; }
+
+    /// <summary>Whether to count flushes without waiting for the disk.</summary>
+    public bool SkipsFlushes { get; init; }
 
     public List<int> ReadSizes { get; } = [];
 
@@ -45,6 +52,7 @@ internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") :
         public void Append(ReadOnlySpan<byte> bytes)
         {
             owner.WrittenBytes += bytes.Length;
+            owner.Writes++;
             file.Append(bytes);
         }
 
@@ -60,7 +68,11 @@ internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") :
 
         public void Trim() => file.Trim();
 
-        public void Flush() => file.Flush();
+        public void Flush()
+        {
+            owner.Flushes++;
+            if (!owner.SkipsFlushes) file.Flush();
+        }
 
         public void Dispose() => file.Dispose();
     }
