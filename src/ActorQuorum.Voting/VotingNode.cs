@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Core.Voting;
+using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
@@ -17,7 +18,7 @@ namespace ActorQuorum.Voting;
 /// <summary>A node that runs in this process and takes part in the constant election (docs/start/elect-a-master.md).</summary>
 public sealed partial class VotingNode : IAsyncDisposable
 {
-    private readonly VotingEnvironment _environment;
+    private readonly NodeEnvironment _environment;
     private readonly VotingActors _actors;
     private readonly NodeDiscovery _discovery;
     private readonly IEpochStore _epochs;
@@ -29,7 +30,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     private readonly Task _closed;
 
     private VotingNode(
-        VotingEnvironment environment, VotingActors actors, NodeDiscovery discovery, IEpochStore epochs,
+        NodeEnvironment environment, VotingActors actors, NodeDiscovery discovery, IEpochStore epochs,
         TaskCompletionSource<VotingStop?> ending, RoleScripts roles, ILogger logger)
     {
         _environment = environment;
@@ -135,8 +136,9 @@ public sealed partial class VotingNode : IAsyncDisposable
         // The port is part of the node's address, so it must be known before the actor system starts.
         var listener = started.Add(await VotingStartup.ListenAsync(options, logger, cancellationToken).ConfigureAwait(false));
         var self = VotingStartup.CreateSelf(options, (IPEndPoint)listener.LocalEndPoint!, time);
-        var environment = started.Add(
-            await VotingEnvironment.StartAsync(options, self, listener, time, loggers, cancellationToken).ConfigureAwait(false));
+        var system = await Task.Run(() => VotingStartup.CreateSystem(options, self, listener, loggers), cancellationToken)
+            .ConfigureAwait(false);
+        var environment = started.Add(new NodeEnvironment(system, VotingPeers.CreateOptions(clusterId, self, time), time, loggers));
         var roles = started.Add(
             RoleScripts.Create(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
         var throttle = new LogThrottle(time, VotingPeers.WarningPeriod);
@@ -154,7 +156,7 @@ public sealed partial class VotingNode : IAsyncDisposable
             Logger = loggers.CreateLogger("ActorQuorum.Election"),
             Stopped = stop => ending.TrySetResult(stop),
         });
-        environment.Open(actors);
+        environment.Open(actors.Election);
         discovery.Start(actors.OnDiscovered);
         logger.LogInformation(
             "{Node} is listening on {Address} and looking for other nodes at {Broadcast}",

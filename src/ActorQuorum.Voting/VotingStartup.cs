@@ -7,12 +7,15 @@ using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
+using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;
 using ActorQuorum.Voting.Epochs;
+using Akka.Actor;
 using Microsoft.Extensions.Logging;
 using OnMinority = ActorQuorum.Configuration.OnMinority;
 using VotingMetric = ActorQuorum.Configuration.VotingMetric;
@@ -28,6 +31,19 @@ internal static class VotingStartup
     /// <summary>Hashes the name with a prefix, so that the id differs from that of a Raft cluster with the same name.</summary>
     public static ulong GetClusterId(string clusterName) =>
         Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"constant\0{clusterName}"))));
+
+    /// <summary>Creates the actor system, which takes ownership of the listening socket. Akka blocks while it starts.</summary>
+    public static ActorSystem CreateSystem(VotingNodeOptions options, VotingMember self, Socket listener, ILoggerFactory loggers) =>
+        NodeSystem.Create(new()
+        {
+            Address = new(self.Host, self.Port),
+            ListeningSocket = listener,
+            IsInsecure = options.HasInsecurePeers,
+            Runtime = options.Runtime,
+            Limits = new() { FrameSizeBytes = VotingPeers.FrameSizeBytes },
+            Akka = options.Akka,
+            Loggers = loggers,
+        });
 
     /// <summary>Listens on the configured port, or on the next free one.</summary>
     /// <exception cref="IOException">No port is free, or this machine does not have the address.</exception>

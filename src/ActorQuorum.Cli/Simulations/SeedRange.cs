@@ -20,23 +20,6 @@ internal readonly record struct SeedRange(ulong First, ulong Last)
         return new(first, last);
     }
 
-    /// <summary>Runs all seeds, one per core at a time.</summary>
-    public Task RunAsync(Action<ulong> run, Func<bool> shouldStop, CancellationToken cancellationToken)
-    {
-        var (next, last, count) = (First - 1, Last, Count);
-        var options = new ParallelOptions { CancellationToken = cancellationToken };
-        return Task.Run(
-            () => Parallel.For(0, Math.Min(Environment.ProcessorCount, count), options, _ =>
-            {
-                while (!shouldStop() && !cancellationToken.IsCancellationRequested
-                    && Interlocked.Increment(ref next) is var seed && seed <= last)
-                {
-                    run(seed);
-                }
-            }),
-            cancellationToken);
-    }
-
     private static bool TryParse(string text, out ulong value) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
 }

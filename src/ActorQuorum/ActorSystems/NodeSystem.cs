@@ -1,13 +1,17 @@
 using System.Net.Sockets;
+using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 using Akka.Actor.Setup;
+using Akka.Configuration;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Hosting;
 
+/// <summary>Starts the actor system of a node. Each node has its own, which listens for the other members.</summary>
 internal static class NodeSystem
 {
     /// <summary>The name of every node's actor system. It is part of the members' addresses.</summary>
@@ -28,7 +32,7 @@ internal static class NodeSystem
     public static ActorSystem Create(NodeSystemOptions options)
     {
         var settings = NodeSystemSettings.Create(options);
-        NodeSystemCheck.Check(settings, options.Limits);
+        NodeSystemSettings.Check(settings, options.Limits);
 
         var log = options.Loggers;
         var loops = new EventLoops(cause => Log(log, cause));
@@ -51,13 +55,12 @@ internal static class NodeSystem
             if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError)
                 throw new IOException(bindError.Message, socket);
             var reason = Innermost(cause).Message.TrimEnd('.');
-            throw NodeSystemCheck.CreateError($"the node's actor system cannot start: {reason}.", cause);
+            throw NodeSystemSettings.CreateError($"the node's actor system cannot start: {reason}.", cause);
         }
     }
 
-    private static void Log(Microsoft.Extensions.Logging.ILoggerFactory loggers, Exception cause) =>
-        Microsoft.Extensions.Logging.LoggerExtensions.LogError(
-            loggers.CreateLogger(typeof(EventLoop).FullName!), cause, "Unhandled exception in an actor's mailbox");
+    private static void Log(ILoggerFactory loggers, Exception cause) =>
+        loggers.CreateLogger(typeof(EventLoop).FullName!).LogError(cause, "Unhandled exception in an actor's mailbox");
 
     private static T? Find<T>(Exception? cause)
         where T : Exception => cause switch
@@ -69,4 +72,34 @@ internal static class NodeSystem
         };
 
     private static Exception Innermost(Exception cause) => cause.InnerException is { } inner ? Innermost(inner) : cause;
+}
+
+internal sealed record NodeSystemOptions
+{
+    /// <summary>The address at which the other members reach this node. If the port is zero, the OS chooses one.</summary>
+    public required HostAndPort Address { get; init; }
+
+    /// <summary>The address to listen on. Defaults to <see cref="Address"/>.</summary>
+    public HostAndPort? Listen { get; init; }
+
+    /// <summary>A socket that is already listening. The actor system takes ownership of it.</summary>
+    public Socket? ListeningSocket { get; init; }
+
+    /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
+    public bool IsInsecure { get; init; }
+
+    public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
+
+    /// <summary>Whether the StorageActor gets its own thread, so that user-defined processors cannot block the other actors.</summary>
+    public bool HasStorageThread { get; init; }
+
+    public LimitOptions Limits { get; init; } = new();
+
+    /// <summary>The <c>akka { }</c> section of the configuration file, if any.</summary>
+    public Config? Akka { get; init; }
+
+    /// <summary>The program's frame transport, if it has one.</summary>
+    public Setup? Frames { get; init; }
+
+    public required ILoggerFactory Loggers { get; init; }
 }

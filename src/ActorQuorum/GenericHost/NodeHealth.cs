@@ -3,13 +3,16 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>The health check logic shared by the hosting integrations.</summary>
-internal static class NodeHealth
+/// <summary>The readiness check of .NET's generic host and of Akka.Hosting.</summary>
+internal sealed class NodeHealth(QuorumNode quorum) : IHealthCheck
 {
     /// <summary>How the description of a follower begins.</summary>
     public const string FollowerPrefix = "The leader is ";
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        CheckReadyAsync(quorum, context.Registration.FailureStatus, cancellationToken);
 
     /// <summary>Checks that the node can reach a leader and has caught up with the log. Its other problems only degrade it.</summary>
     public static async Task<HealthCheckResult> CheckReadyAsync(
@@ -42,8 +45,13 @@ internal static class NodeHealth
                 node.Status.GetProblem() ?? $"No leader has confirmed the state of this node within {s_timeout.TotalSeconds} s.");
         }
     }
+}
 
-    public static HealthCheckResult CheckLeader(QuorumNode node, HealthStatus failureStatus) =>
-        node.IsLeader ? HealthCheckResult.Healthy("This node is the leader.")
-        : new(failureStatus, node.Leader is { } leader ? $"{FollowerPrefix}{leader.Name}." : "There is no leader.");
+/// <summary>Passes only on the leader.</summary>
+internal sealed class LeaderHealthCheck(QuorumNode node) : IHealthCheck
+{
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(node.IsLeader ? HealthCheckResult.Healthy("This node is the leader.") : new(
+            context.Registration.FailureStatus,
+            node.Leader is { } leader ? $"{NodeHealth.FollowerPrefix}{leader.Name}." : "There is no leader."));
 }

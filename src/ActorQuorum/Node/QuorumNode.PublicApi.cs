@@ -137,10 +137,11 @@ public sealed partial class QuorumNode
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        return new LeaderWork(work, GetLeaderWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
+        return new LeaderWork(work, () => SuccessorWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
     }
 
-    private TimeSpan GetLeaderWorkDelay() => LeaderDelay.For(_instance.Actors.View.MostMembers, _options.Election.Timeout);
+    /// <summary>How long the next leader waits after its election before it starts its work. Zero if there is no other member.</summary>
+    internal TimeSpan SuccessorWorkDelay => LeaderDelay.For(_instance.Actors.View.MostMembers, _options.Election.Timeout);
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();
 }

@@ -31,8 +31,8 @@ public sealed class NodeSystemTests
         var loops = new ConcurrentBag<EventLoop?>();
         string[] dispatchers =
         [
-            NodeDispatchers.Node, NodeDispatchers.Election, NodeDispatchers.Storage, NodeDispatchers.Snapshots, NodeDispatchers.Clock,
-            NodeDispatchers.Remote, "akka.actor.default-dispatcher", "akka.actor.internal-dispatcher",
+            "akka.actorquorum.node", "akka.actorquorum.election", "akka.actorquorum.storage", "akka.actorquorum.snapshots",
+            "akka.actorquorum.clock", "akka.actorquorum.remote", "akka.actor.default-dispatcher", "akka.actor.internal-dispatcher",
         ];
         foreach (var dispatcher in dispatchers)
         {
@@ -63,7 +63,7 @@ public sealed class NodeSystemTests
                 {
                     threads.Enqueue(Thread.CurrentThread);
                     sender.Tell(message);
-                }, NodeDispatchers.GetPath(actor)).Ask<string>("hello").InTime();
+                }, NodeSystemSettings.GetDispatcher(actor)).Ask<string>("hello").InTime();
             }
         }
 

@@ -55,7 +55,7 @@ internal sealed class NodeSystems : IAsyncDisposable
 
     /// <summary>Starts an actor that passes each message to a function, on a dispatcher of the node.</summary>
     public static IActorRef Start(
-        ActorSystem system, string name, Action<object, IActorRef> receive, string dispatcher = NodeDispatchers.Node) =>
+        ActorSystem system, string name, Action<object, IActorRef> receive, string dispatcher = "akka.actorquorum.node") =>
         system.ActorOf(Props.Create(() => new Listener(receive)).WithDispatcher(dispatcher), name);
 
     private sealed class Listener(Action<object, IActorRef> receive) : UntypedActor

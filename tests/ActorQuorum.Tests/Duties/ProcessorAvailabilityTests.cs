@@ -207,7 +207,7 @@ public sealed class ProcessorAvailabilityTests
     }
 
     private ProcessorAvailability CreateAvailability(params string[] processors) =>
-        new([.. processors], SilenceTimeout, Ask, 100, new(_logger, "n1", id => $"n{id.Value}"));
+        new([.. processors], SilenceTimeout, Ask, 100, _logger, "n1", id => $"n{id.Value}");
 
     private bool Ask(MemberId to, long number)
     {

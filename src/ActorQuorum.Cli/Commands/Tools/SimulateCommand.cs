@@ -113,7 +113,7 @@ internal static class SimulateCommand
         RunSettings settings, TextWriter? trace, SeedRange range, CancellationToken cancellationToken)
     {
         var batch = new SimulationBatch(settings, trace, range);
-        await ShowProgressAsync(batch, range, batch.RunAsync(cancellationToken));
+        await ShowProgressAsync(batch, range, batch.SweepAsync(cancellationToken));
         Summarize(batch, range);
         return batch.Failed;
     }
@@ -194,21 +194,13 @@ internal static class SimulateCommand
             Console.WriteLine($"trace hash {report.TraceHash:x16} after {report.Steps} steps");
     }
 
-    /// <summary>Runs the failed seed again to print its last events. The result is the same, because the run is deterministic.</summary>
+    /// <summary>Runs the failed seed again to print its last events.</summary>
     private static void PrintFailure(FailedSeed failed, RunSettings settings)
     {
         Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
         var run = new SimulationRun(settings.CreateOptions(failed.Seed) with { Trace = TextWriter.Null });
-        try
+        if (SeedSweep.FailsAgain(() => run.Execute()))
         {
-            run.Execute();
-            Console.WriteLine("the second run did not fail, so the simulation is not deterministic. This is a bug too");
-        }
-#pragma warning disable CA1031 // The same failure again. Only the events before it matter.
-        catch (Exception)
-#pragma warning restore CA1031
-        {
-            Console.WriteLine("the last events:");
             foreach (var line in run.Cluster.LastEvents) Console.WriteLine("  " + line);
             Console.WriteLine(run.Cluster.Describe());
             WriteHistoryDiagram(run, failed.Seed);

@@ -1,10 +1,12 @@
+using System.Buffers.Binary;
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Log;
 
-/// <summary>Finds and reads the entries of a log on any thread.</summary>
+/// <summary>Finds and reads the entries of a log on any thread, while the log is being written.</summary>
 internal sealed class LogReader(IFileSystem files, string directory, Dictionary<int, EntryPositions> positions)
 {
     /// <summary>The writer holds this lock for a whole batch, so that a reader never sees a position before its record.</summary>
@@ -20,7 +22,7 @@ internal sealed class LogReader(IFileSystem files, string directory, Dictionary<
         try
         {
             var path = Path.Combine(directory, SegmentHeader.GetFileName(segment));
-            return offsets.Count == 0 ? [] : SegmentReader.Read(files, path, from, offsets);
+            return offsets.Count == 0 ? [] : ReadSegment(path, from, offsets);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException && Find(group, from, from, 1, out _).Count == 0)
         {
@@ -32,5 +34,39 @@ internal sealed class LogReader(IFileSystem files, string directory, Dictionary<
     private List<int> Find(int group, long from, long last, int sizeBytes, out long segment)
     {
         lock (Gate) return GetPositions(group).Find(from, last, sizeBytes, out segment);
+    }
+
+    /// <summary>Reads the entries at ascending offsets, up to the first damaged one.</summary>
+    /// <exception cref="StorageDamagedException">The first entry is damaged.</exception>
+    private ImmutableArray<Entry> ReadSegment(string path, long firstIndex, List<int> offsets)
+    {
+        using var file = files.OpenRead(path);
+        Span<byte> header = stackalloc byte[SegmentHeader.SizeBytes];
+        _ = SegmentHeader.Read(header[..file.Read(0, header)], path, out var crc);
+
+        // A damaged length must not choose the size of the buffer.
+        file.Read(offsets[^1], header[..sizeof(uint)]);
+        var lastBytes = Record.PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(header);
+        var size = offsets[^1] - offsets[0] + (int)(lastBytes <= file.Length - offsets[^1] ? lastBytes : 0);
+        var buffer = BufferPool.Rent(size);
+        try
+        {
+            ReadOnlySpan<byte> bytes = buffer.AsSpan(0, file.Read(offsets[0], buffer.AsSpan(0, size)));
+            var entries = ImmutableArray.CreateBuilder<Entry>(offsets.Count);
+            foreach (var offset in offsets)
+            {
+                var damage = Record.TryRead(bytes, Math.Min(offset - offsets[0], bytes.Length), crc, out var record);
+                if (damage is null && RecordPayload.TryReadEntry(record.Payload) is { } entry && entry.Index == firstIndex + entries.Count)
+                    entries.Add(entry);
+                else if (entries.Count > 0) break;
+                else throw new StorageDamagedException(path, offset, damage ?? $"the record is not entry {firstIndex}");
+            }
+
+            return entries.DrainToImmutable();
+        }
+        finally
+        {
+            BufferPool.Return(buffer);
+        }
     }
 }

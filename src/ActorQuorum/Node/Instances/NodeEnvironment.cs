@@ -11,26 +11,30 @@ using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// The environment for the actors of one node instance: their own actor system, disk threads, and the connections to the other members.
+/// What the actors of a node run on outside the simulator: their own actor system, disk threads, and the connections to the other members.
+/// Raft and the constant election both use it.
 /// </summary>
 internal sealed class NodeEnvironment : IAsyncDisposable
 {
     private readonly ConcurrentBag<DiskThread> _disks = [];
     private readonly RemotePeers _peers;
     private readonly ActorSystem _system;
-    private NodeActors? _actors;
+    private NodeView? _view;
+    private bool _isOpen;
 
-    private NodeEnvironment(NodeServices services, ActorSystem system, PeerOptions peers)
+    /// <summary>Takes ownership of the actor system. Messages from peers are refused until <see cref="Open"/>.</summary>
+    public NodeEnvironment(ActorSystem system, PeerOptions peers, TimeProvider time, ILoggerFactory loggers)
     {
         _system = system;
         _peers = new(
-            system, peers with { AcceptsUnknownPeers = () => _actors?.View.MayNotKnowItsLeader == true },
-            services.Loggers.CreateLogger("ActorQuorum.Transport"));
-        Actors = new(system, services.Time, Lifetime, StartDisk) { GetDispatcher = NodeDispatchers.GetPath };
+            system, peers with { AcceptsUnknownPeers = peers.AcceptsUnknownPeers ?? (() => _view?.MayNotKnowItsLeader == true) },
+            loggers.CreateLogger("ActorQuorum.Transport"));
+        Actors = new(system, time, Lifetime, StartDisk) { GetDispatcher = NodeSystemSettings.GetDispatcher };
     }
 
     public NodeLifetime Lifetime { get; } = new();
@@ -45,7 +49,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
 
     public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
 
-    /// <summary>Creates the actor system and listens for peers. Their messages are refused until <see cref="Open"/>.</summary>
+    /// <summary>Creates the actor system of a Raft node, and listens for peers.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<NodeEnvironment> StartAsync(
         NodeServices services, ClusterIdentity identity, NodeStorage storage, Func<int> clusterLevel, CancellationToken cancellationToken)
@@ -70,7 +74,7 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             Frames = frames,
             Loggers = services.Loggers,
         }, cancellationToken).ConfigureAwait(false);
-        return new(services, system, new()
+        return new(system, new()
         {
             ClusterId = storage.ClusterId,
             Self = identity.Self.Id,
@@ -83,25 +87,30 @@ internal sealed class NodeEnvironment : IAsyncDisposable
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,
             Time = services.Time,
-        }) { Frames = frames };
+        }, services.Time, services.Loggers) { Frames = frames };
     }
 
     /// <summary>Starts accepting messages from the other members.</summary>
-    public void Open(NodeActors actors)
+    /// <param name="listener">The actor that is told when a connection opens or closes.</param>
+    /// <param name="view">Tells whether a Raft node accepts unknown senders.</param>
+    public void Open(IActorRef listener, NodeView? view = null)
     {
-        _actors = actors;
-        _peers.Start(Actors.Node);
+        _view = view;
+        _peers.Start(listener);
+        _isOpen = true;
     }
 
     /// <summary>Stops sending and accepting messages.</summary>
     public void Disconnect()
     {
-        if (_actors is not null) _peers.Stop();
+        if (_isOpen) _peers.Stop();
+        _isOpen = false;
     }
 
     public async ValueTask DisposeAsync()
     {
         Lifetime.End();
+        Disconnect();
         await _system.Terminate().ConfigureAwait(false);
         while (_disks.TryTake(out var disk)) disk.Dispose();
         if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);

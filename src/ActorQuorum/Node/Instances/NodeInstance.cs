@@ -138,7 +138,7 @@ internal sealed partial class NodeInstance
             var auth = new StartupAuthGuard(storage.ReadNotableEntries());
             var actors = new NodeActors(environment.Actors, setup);
             storage.ForgetCommands();
-            environment.Open(actors);
+            environment.Open(environment.Actors.Node, view);
             return new(services, environment, actors, storage, machine, auth) { IsLongReplay = isLongReplay };
         }
         catch

@@ -14,8 +14,6 @@ internal struct LeaseFields : IWireFields
 
     public readonly long Id => _first;
 
-    public readonly bool WantsKeys => _second != 0;
-
     public readonly long GrantedTtlSeconds => _first;
 
     public readonly long GrantedId => _second;
