@@ -1,10 +1,13 @@
+using System.Text;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 using Serilog;
 using Serilog.Configuration;
 using Serilog.Core;
 using Serilog.Events;
 using Serilog.Formatting;
 using Serilog.Formatting.Json;
+using Serilog.Sinks.File;
 
 namespace ActorQuorum.Cli.Logging;
 
@@ -43,4 +46,28 @@ internal static class NodeLog
 
     private static ITextFormatter CreateFormatter(LogFormat format, bool coloured) =>
         format == LogFormat.Json ? new JsonFormatter(renderMessage: true) : new LogLineFormatter(coloured);
+}
+
+internal sealed class NodeNameEnricher(Func<string> name) : ILogEventEnricher
+{
+    private const string Property = "Node";
+
+    public void Enrich(LogEvent logEvent, ILogEventPropertyFactory propertyFactory) =>
+        logEvent.AddPropertyIfAbsent(new LogEventProperty(Property, new ScalarValue(name())));
+
+    public static string Get(LogEvent logEvent) =>
+        logEvent.Properties.TryGetValue(Property, out var value) && value is ScalarValue { Value: { } name } ? $"{name}" : "";
+}
+
+/// <summary>
+/// Restricts a new log file to its owner before the first line is written. Existing files keep their mode, because an operator may
+/// have changed it.
+/// </summary>
+internal sealed class PrivateLogFiles : FileLifecycleHooks
+{
+    public override Stream OnFileOpened(string path, Stream underlyingStream, Encoding encoding)
+    {
+        if (!OperatingSystem.IsWindows() && underlyingStream.Length == 0) File.SetUnixFileMode(path, PrivateFiles.FilePermissions);
+        return underlyingStream;
+    }
 }

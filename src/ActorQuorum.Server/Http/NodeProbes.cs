@@ -1,8 +1,10 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.NodeState;
 using ActorQuorum.Server.Errors;
+using Google.Protobuf;
 using Microsoft.Extensions.Primitives;
 
 namespace ActorQuorum.Server.Http;
@@ -95,6 +97,34 @@ internal sealed class NodeProbes(IQuorumNode node, CallDrain drain)
         catch (OperationCanceledException)
         {
             return ErrorTable.ToStatus(QuorumError.TimedOut).Detail;
+        }
+    }
+}
+
+/// <summary>A minimal query that counts one key. Run linearizably, it is a read barrier that brings this node up to date.</summary>
+internal static class ReadProbe
+{
+    public static ReadOnlyMemory<byte> Query { get; } =
+        Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
+}
+
+internal static class NodeAlarms
+{
+    private static readonly ReadOnlyMemory<byte> s_all = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
+
+    /// <summary>Returns the active alarms from this node's local state, or an empty list if the query fails.</summary>
+    /// <remarks>A node that replays its log reports none, because they may have ended long ago.</remarks>
+    public static async Task<IReadOnlyList<AlarmMember>> ReadAlarmsAsync(this IQuorumNode node, CancellationToken cancellationToken)
+    {
+        if (IServedNode.Of(node)?.Starting is not null) return [];
+        try
+        {
+            var result = await node.QueryAsync(s_all, Consistency.Serializable, cancellationToken);
+            return AlarmResponse.Parser.ParseFrom(result.Payload.Span).Alarms;
+        }
+        catch (QuorumException)
+        {
+            return [];
         }
     }
 }

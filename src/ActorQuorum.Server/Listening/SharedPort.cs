@@ -239,3 +239,81 @@ internal sealed class SharedPort(
         ConnectionContext connection, ClientTls tls, CancellationToken cancellationToken) =>
         await tls.HandshakeAsync(connection, cancellationToken) is { } secured ? (secured, secured.IsHttp2) : null;
 }
+
+/// <summary>A Kestrel endpoint that binds no address. It receives the HTTP/1 connections from <see cref="SharedPort"/>.</summary>
+internal sealed class Http1EndPoint : EndPoint
+{
+    public override string ToString() => "http1-of-the-same-port";
+}
+
+/// <summary>The connections that have not yet sent enough data to determine their protocol, oldest first.</summary>
+internal sealed class SilentConnections
+{
+    private readonly Lock _gate = new();
+    private readonly LinkedList<ConnectionContext> _connections = [];
+
+    public LinkedListNode<ConnectionContext> Add(ConnectionContext connection)
+    {
+        lock (_gate) return _connections.AddLast(connection);
+    }
+
+    /// <summary>Removes a connection once its protocol is known or it has closed.</summary>
+    public void Remove(LinkedListNode<ConnectionContext> connection)
+    {
+        lock (_gate)
+            if (connection.List is not null)
+                _connections.Remove(connection);
+    }
+
+    /// <summary>Closes the connection that has been silent for the longest time. Returns false if there is none.</summary>
+    public bool TryCloseOldest()
+    {
+        ConnectionContext oldest;
+        lock (_gate)
+        {
+            if (_connections.First is not { } first) return false;
+            oldest = first.Value;
+            _connections.Remove(first);
+        }
+
+        oldest.Abort(new ConnectionAbortedException("The connection has sent no data, and another client needs its slot."));
+        return true;
+    }
+}
+
+internal sealed class ChannelConnectionListener(
+    EndPoint endPoint, Channel<ConnectionContext> connections, Func<ValueTask> unbind, Func<ValueTask> dispose) : IConnectionListener
+{
+    public EndPoint EndPoint => endPoint;
+
+    public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
+    {
+        while (await connections.Reader.WaitToReadAsync(cancellationToken))
+        {
+            if (connections.Reader.TryRead(out var connection))
+            {
+                return connection;
+            }
+        }
+
+        return null;
+    }
+
+    public async ValueTask UnbindAsync(CancellationToken cancellationToken = default)
+    {
+        await unbind();
+        connections.Writer.TryComplete();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await UnbindAsync();
+        while (connections.Reader.TryRead(out var unclaimed))
+        {
+            unclaimed.Abort();
+            await unclaimed.DisposeAsync();
+        }
+
+        await dispose();
+    }
+}

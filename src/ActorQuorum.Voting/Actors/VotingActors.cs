@@ -1,8 +1,12 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
+using ActorQuorum.Remoting;
+using ActorQuorum.Roles;
 using ActorQuorum.Voting.Discovery;
+using ActorQuorum.Voting.Epochs;
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Voting.Actors;
 
@@ -62,4 +66,48 @@ internal sealed class VotingActors
 
     /// <summary>Stops accepting epochs, and calls <paramref name="stopped"/> once the latest epoch is durable.</summary>
     public void StopEpochs(Action stopped) => _context.Storage.Tell(new StopEpochs(stopped));
+}
+
+/// <summary>The settings and dependencies of a voting node's actors, supplied by the real host or the simulator.</summary>
+internal sealed record VotingSetup
+{
+    public required VotingOptions Options { get; init; }
+
+    public required IEpochStore Epochs { get; init; }
+
+    public required IPeers Peers { get; init; }
+
+    /// <summary>Finds other nodes by broadcast; null disables discovery.</summary>
+    public NodeDiscovery? Discovery { get; init; }
+
+    /// <summary>The initial interval between announcements.</summary>
+    public TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The maximum interval between announcements.</summary>
+    public TimeSpan MaxPause { get; init; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The maximum number of messages that an actor handles in one batch.</summary>
+    public int TurnMessages { get; init; } = 1024;
+
+    /// <summary>The scripts that run when the node becomes master or stops being master; null for none.</summary>
+    public RoleScripts? Roles { get; init; }
+
+    public required ILogger Logger { get; init; }
+
+    /// <summary>Called once when the node leaves the election, after it has sent its last message.</summary>
+    public required Action<VotingStop> Stopped { get; init; }
+}
+
+/// <summary>Translates role changes for the role scripts. The class is stateful and must receive every change in order.</summary>
+internal sealed class VotingScripts
+{
+    private Fence _tenureStart;
+
+    /// <summary>Returns the node's role after a change. A master that only raises its epoch is not reported as newly elected.</summary>
+    public ScriptRole ToScriptRole(VotingRoleChange change)
+    {
+        var fence = Fence.FromEpoch(change.Formation, change.Epoch);
+        if (change is not { Previous: VotingRole.Master, Role: VotingRole.Master }) _tenureStart = fence;
+        return new(change.Role == VotingRole.Master, change.Master ?? "", fence) { InitialFence = _tenureStart };
+    }
 }

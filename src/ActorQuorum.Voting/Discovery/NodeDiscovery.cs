@@ -72,3 +72,61 @@ internal sealed class NodeDiscovery(IBroadcast broadcast, ulong clusterId, Votin
             logger.Log(level, "{Node} ignored a datagram of {Size} bytes from {Source}: {Verdict}", self.Name, sizeBytes, source, verdict);
     }
 }
+
+/// <summary>
+/// Schedules a node's announcements. The first is sent immediately, and the interval then doubles up to a maximum. A connected node
+/// keeps announcing at the maximum interval, because datagrams can be lost and partitions can heal.
+/// </summary>
+internal sealed class AnnouncementSchedule(TimeSpan firstPause, TimeSpan maxPause, ulong seed)
+{
+    private ulong _random = seed | 1;
+    private TimeSpan _pause;
+    private TimeSpan _due;
+
+    /// <summary>Returns whether an announcement is due and, if so, schedules the next one.</summary>
+    public bool IsDue(TimeSpan now, bool isConnected)
+    {
+        if (now < _due) return false;
+        _pause = isConnected ? maxPause : TimeSpan.FromTicks(Math.Clamp(_pause.Ticks * 2, firstPause.Ticks, maxPause.Ticks));
+
+        // Add up to 10% jitter, so that nodes that started together do not send at the same time.
+        _due = now + _pause + (_pause / 10 * NextDouble());
+        return true;
+    }
+
+    public void ResetBackoff(TimeSpan now)
+    {
+        _pause = TimeSpan.Zero;
+        if (now + firstPause < _due) _due = now + firstPause;
+    }
+
+    /// <summary>Returns a number from 0 to 1. Uses Marsaglia's xorshift, so that simulations are deterministic.</summary>
+    private double NextDouble()
+    {
+        _random ^= _random << 13;
+        _random ^= _random >> 7;
+        _random ^= _random << 17;
+        return (_random >> 11) / (double)(1UL << 53);
+    }
+}
+
+/// <summary>Counts announcements. Any thread can read the counters.</summary>
+internal sealed class DiscoveryCounters
+{
+    private readonly long[] _received = new long[Enum.GetValues<AnnouncementVerdict>().Length];
+    private long _sent;
+    private long _dropped;
+
+    public long Sent => Interlocked.Read(ref _sent);
+
+    /// <summary>The number of announcements dropped because the queue was full.</summary>
+    public long Dropped => Interlocked.Read(ref _dropped);
+
+    public long Received(AnnouncementVerdict verdict) => Interlocked.Read(ref _received[(int)verdict]);
+
+    public void CountSent() => Interlocked.Increment(ref _sent);
+
+    public void CountDropped() => Interlocked.Increment(ref _dropped);
+
+    public void CountReceived(AnnouncementVerdict verdict) => Interlocked.Increment(ref _received[(int)verdict]);
+}

@@ -311,3 +311,93 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
     private void Answer(MemberId to, SnapshotOffer offer, long offset, SnapshotReceipt receipt, string? why) =>
         node.Peers.Send(to, new SnapshotProgress(offer.Transfer, offset, receipt, why));
 }
+
+/// <summary>The state of a snapshot that a leader sends to this node.</summary>
+internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, string path, TimeSpan now)
+{
+    public MemberId From { get; set; } = from;
+
+    public SnapshotOffer Offer { get; set; } = offer;
+
+    public string Path { get; } = path;
+
+    public TransferFile? File { get; set; }
+
+    /// <inheritdoc cref="TransferRoom.MayDiscard"/>
+    public bool MayDiscard { get; set; }
+
+    public bool HasDiscarded { get; set; }
+
+    public bool HasRoom { get; set; }
+
+    public bool IsOpen { get; set; }
+
+    /// <summary>Whether all bytes have arrived. The snapshot may not be verified or installed yet.</summary>
+    public bool IsComplete { get; set; }
+
+    /// <summary>The offset of the next expected chunk.</summary>
+    public long NextOffset { get; set; }
+
+    /// <summary>All bytes before this offset are in the file.</summary>
+    public long WrittenBytes { get; set; }
+
+    public long UnflushedBytes { get; set; }
+
+    public TimeSpan LastHeard { get; set; } = now;
+
+    public bool IsDiskFull { get; set; }
+
+    public string? Damage { get; set; }
+
+    /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>
+    public string? Refusal { get; set; }
+
+    /// <summary>The verified snapshot.</summary>
+    public ReceivedSnapshot? Received { get; set; }
+}
+
+/// <summary>Reports a problem while this node refuses the leader's snapshots, or needs one after another.</summary>
+internal sealed class CatchUpWatch(NodeContext context, NodeSetup node)
+{
+    /// <summary>The second snapshot in a row can be bad luck.</summary>
+    private const int MaxInRow = 2;
+
+    /// <summary>A snapshot that is offered this soon after an installation counts as in a row.</summary>
+    private static readonly TimeSpan s_rowPause = TimeSpan.FromSeconds(30);
+
+    private TimeSpan _installedAt;
+    private int _inRow;
+    private long _refusedIndex;
+
+    public bool HasProblem => _refusedIndex > 0 || _inRow > MaxInRow;
+
+    public void OnRefused(long index, string why, bool isDiskFull)
+    {
+        _refusedIndex = index;
+        Set(
+            $"{node.Name} is behind, and cannot install the leader's snapshot: {why.TrimEnd('.')}.",
+            isDiskFull
+                ? "Free space on its disk, enlarge the disk, or delete keys. Alternatively, stop the member and run `aq reset`."
+                : "Run the same release on all members, and check that the member's data directory belongs to this cluster.");
+    }
+
+    public void OnInstalled()
+    {
+        (_installedAt, _refusedIndex) = (context.Now, 0);
+        if (++_inRow <= MaxInRow) node.View.Problems.Clear(ProblemKind.CannotCatchUp);
+        else
+            Set(
+                $"{node.Name} has needed {_inRow} snapshots in a row, because the leader's log moves on during each transfer.",
+                "Raise snapshot.held-size and snapshot.held-entries, or snapshot.rate, on all members, or reduce the write load.");
+    }
+
+    public void Continue(bool isReceiving)
+    {
+        var hadProblem = HasProblem;
+        if (node.View.State.AppliedIndex >= _refusedIndex) _refusedIndex = 0;
+        if (!isReceiving && context.Now - _installedAt > s_rowPause) _inRow = 0;
+        if (hadProblem && !HasProblem) node.View.Problems.Clear(ProblemKind.CannotCatchUp);
+    }
+
+    private void Set(string description, string remedy) => node.View.Problems.Set(new(ProblemKind.CannotCatchUp, description, remedy));
+}

@@ -1,6 +1,8 @@
+using System.Buffers.Binary;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
@@ -11,6 +13,10 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>Sends a snapshot to a follower: an offer, then chunks. At most one window of chunks is unacknowledged.</summary>
+/// <remarks>
+/// The follower answers an offer with the offset at which to continue, so a repeated offer repairs any lost message. The core hears
+/// <c>SnapshotSent</c> or <c>SnapshotFailed</c>, unless it has withdrawn or replaced its request. The file stays until the transfer ends.
+/// </remarks>
 internal sealed class SnapshotSender(NodeContext context, NodeSetup node, SnapshotDisk disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
@@ -313,5 +319,96 @@ internal sealed class SnapshotSender(NodeContext context, NodeSetup node, Snapsh
             disk.CleanUp();
         });
         BeginQueued();
+    }
+}
+
+/// <summary>The state of a snapshot that is sent to a follower.</summary>
+internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snapshot, IFile file, TimeSpan now)
+{
+    public MemberId To { get; } = to;
+
+    public long Term { get; } = term;
+
+    public SnapshotFile Snapshot { get; } = snapshot;
+
+    public IFile File { get; } = file;
+
+    public long SizeBytes { get; } = file.Length;
+
+    public ulong Id { get; set; }
+
+    public bool IsReady { get; set; }
+
+    /// <summary>Whether the follower has replied to the offer with a start offset.</summary>
+    public bool IsAnswered { get; set; }
+
+    public bool IsReading { get; set; }
+
+    public long Acknowledged { get; set; }
+
+    public long Next { get; set; }
+
+    public int DamageReports { get; set; }
+
+    /// <summary>How many times the follower rejected the complete snapshot as damaged.</summary>
+    public int DamagedTransfers { get; set; }
+
+    /// <summary>How many times the follower reported fewer bytes than it had already acknowledged.</summary>
+    public int Losses { get; set; }
+
+    public TimeSpan NextOffer { get; set; } = now;
+
+    public TimeSpan LastHeard { get; set; } = now;
+
+    public TimeSpan LastAdvance { get; set; } = now;
+
+    /// <summary>When the follower last received new bytes or lost some.</summary>
+    public TimeSpan LastProgress { get; set; } = now;
+}
+
+/// <summary>Computes a checksum over a chunk's offset and bytes.</summary>
+internal static class SnapshotChunks
+{
+    public static uint ComputeCrc(long offset, ReadOnlySpan<byte> bytes)
+    {
+        Span<byte> offsetBytes = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64LittleEndian(offsetBytes, offset);
+        return Crc32C.Append(Crc32C.Append(0, offsetBytes), bytes);
+    }
+}
+
+/// <summary>Reads one chunk of a snapshot that is being sent, on the disk thread.</summary>
+internal sealed class ChunkRead(IFile file, long offset, int length)
+{
+    public long Offset => offset;
+
+    /// <summary>Null if the read has failed, or has only come closer to the offset at which a transfer resumes.</summary>
+    public byte[]? Bytes { get; private set; }
+
+    /// <summary>A <see cref="ValueUnavailableException"/> or a <see cref="SnapshotDamagedException"/>, or null.</summary>
+    public IOException? Damage { get; private set; }
+
+    /// <summary>Returns the transfer id, which is the first eight bytes of the hash at the end of the stored file.</summary>
+    public static ulong ReadTransferId(IFile file)
+    {
+        var stored = (file as ExpandedSnapshot)?.Index ?? file;
+        Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];
+        stored.Read(stored.Length - hash.Length, hash);
+        return BinaryPrimitives.ReadUInt64LittleEndian(hash);
+    }
+
+    public void Run()
+    {
+        try
+        {
+            if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, SnapshotDisk.PieceBytes)) return;
+            var bytes = new byte[length];
+            file.Read(offset, bytes);
+            Bytes = bytes;
+        }
+        catch (IOException damage) when (damage is ValueUnavailableException or SnapshotDamagedException)
+        {
+            Damage = damage;
+        }
     }
 }

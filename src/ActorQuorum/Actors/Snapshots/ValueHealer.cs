@@ -1,12 +1,13 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.NodeState;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
@@ -14,6 +15,10 @@ namespace ActorQuorum.Actors.Snapshots;
 /// Replaces damaged values. It asks the other members in turn, one request at a time, and accepts only bytes with the checksum that this
 /// node's index has. If the state machine is blocked by a value that nobody has any more, it asks the leader for a snapshot instead.
 /// </summary>
+/// <remarks>
+/// <see cref="ValueDonor"/> answers on the other member. A value that is in use, and that every donor has refused, counts as lost:
+/// <see cref="LossReport"/> shows it as a problem. Its file is checked again later, because a member that has the value may return.
+/// </remarks>
 internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotDisk disk, ValueStore values)
 {
     private const int MaxKeyBytes = 16 << 10;
@@ -203,4 +208,123 @@ internal sealed class ValueHealer(NodeContext context, NodeSetup node, SnapshotD
             RefusedBy.Add(from);
         }
     }
+}
+
+/// <summary>Supplies values to members whose copies are damaged. Each member has at most one request in progress.</summary>
+internal sealed class ValueDonor(NodeSetup node, SnapshotDisk disk)
+{
+    /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
+    private const int MaxReplyBytes = 256 << 10;
+
+    private readonly HashSet<MemberId> _serving = [];
+
+    public void OnRequest(MemberId from, ValueRequest request)
+    {
+        if (!_serving.Add(from)) return;
+        List<ValuePiece> pieces = [];
+        disk.Run(() => Read(request, pieces), () =>
+        {
+            _serving.Remove(from);
+            node.Peers.Send(from, new ValueReply(request.Number, [.. pieces]));
+        });
+    }
+
+    private static ValuePiece Read(KeyValueView view, WantedValue wanted)
+    {
+        if (!view.Index.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
+            return new(default, IsCompacted: view.Revision >= wanted.Revision);
+        try
+        {
+            return new(found.Newest.Read(keeps: false)[Math.Min(wanted.Offset, found.Newest.ValueLength)..], IsCompacted: false);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return new(default, IsCompacted: failure.Problem == ValueProblem.Gone);
+        }
+    }
+
+    private void Read(ValueRequest request, List<ValuePiece> pieces)
+    {
+        var (view, roomBytes) = (node.View.State.View, Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 2));
+        foreach (var wanted in request.Values.TakeWhile(_ => roomBytes > 0))
+        {
+            var piece = Read(view, wanted);
+            pieces.Add(piece with { Bytes = piece.Bytes[..Math.Min(piece.Bytes.Length, roomBytes)] });
+            roomBytes -= piece.Bytes.Length;
+        }
+    }
+}
+
+/// <summary>Keeps <see cref="ProblemKind.LostValues"/> up to date. Anyone can read a problem, so it names no keys.</summary>
+internal sealed class LossReport(NodeContext context, NodeSetup node, SnapshotDisk disk, LostValues lost)
+{
+    /// <summary>The list is pruned once a second, or less often so that no more values than this are visited in a second.</summary>
+    private const double ValuesPerSecond = 20_000;
+
+    private (int Count, bool IsBlocked) _shown;
+    private TimeSpan _nextPrune;
+    private bool _isPruning;
+
+    /// <summary>The command that lists this node's lost keys.</summary>
+    public static string GetCommand(NodeSetup node) =>
+        $"aq give-up --endpoints {node.Options.Server.AdminAddress ?? node.View.Status.Self.ClientAddress}";
+
+    public void Continue()
+    {
+        if (_shown != (lost.Count, lost.BlockedIndex > 0)) Show();
+        if (_isPruning || lost.Count == 0 || context.Now < _nextPrune) return;
+        (_isPruning, _nextPrune) = (true, context.Now + TimeSpan.FromSeconds(Math.Max(1, lost.Count / ValuesPerSecond)));
+        disk.Run(() => lost.Prune(value => LostKey.IsInUse(node.View.State.View, value)), () => _isPruning = false);
+    }
+
+    private void Show()
+    {
+        var (count, isBlocked) = _shown = (lost.Count, lost.BlockedIndex > 0);
+        if (count == 0)
+        {
+            node.View.Problems.Clear(ProblemKind.LostValues);
+            return;
+        }
+
+        node.View.Problems.Set(new(
+            ProblemKind.LostValues,
+            $"{node.Name} has lost {count} {(count == 1 ? "value" : "values")} on its disk, and no member has supplied a copy. "
+            + (isBlocked ? "It applies no more writes, because the next one needs a lost value." : "Reads of these keys and backups fail."),
+            $"Start any member that is down. Otherwise restore a backup, or list the keys with `{GetCommand(node)}` and give them up "
+            + "by adding --all."));
+    }
+}
+
+/// <summary>Tells the operator about damaged values. Each kind of line appears at most once in ten seconds.</summary>
+internal sealed class DamageLog(NodeContext context, NodeSetup node, ValueStore values)
+{
+    private readonly LogThrottle _throttle = new(context.Time, TimeSpan.FromSeconds(10));
+
+    public void Found(KeyVersion version)
+    {
+        if (!_throttle.Allows(nameof(Found))) return;
+        node.StorageLogger.LogWarning(
+            "{Node} has a damaged value in {Place}: key {Key}, revision {Revision}. It is asking the other members for it. Check the disk.",
+            node.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
+    }
+
+    public void Healed()
+    {
+        if (values.Damaged.Count > 0 || !_throttle.Allows(nameof(Healed))) return;
+        node.StorageLogger.LogInformation("{Node} has healed {Count} damaged values so far.", node.Name, values.Damaged.Totals.Healed);
+    }
+
+    public void Lost(KeyVersion version, bool isBlocking)
+    {
+        var effect = isBlocking
+            ? "The next write needs it, so the node applies no more writes."
+            : "Reads of it and backups fail.";
+        if (!_throttle.Allows(effect)) return;
+        node.StorageLogger.LogError(
+            "No member has supplied the damaged value of key {Key}, revision {Revision}, to {Node}. {Effect} "
+            + "Start any member that is down. Otherwise restore a backup, or give the value up: {Command} {Name}",
+            Describe(version), version.ModRevision, node.Name, effect, LossReport.GetCommand(node), Describe(version));
+    }
+
+    private static string Describe(KeyVersion version) => LostKey.GetName(version.Key);
 }

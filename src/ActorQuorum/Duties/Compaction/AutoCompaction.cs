@@ -1,6 +1,8 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.Duties.Compaction;
 
@@ -33,5 +35,48 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     {
         if (revision > Math.Max(0, context.State.View.Compacted) && _command.IsReady)
             _command.Send(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }, Caller.Process));
+    }
+}
+
+/// <summary>
+/// Determines the revision up to which the history is due for compaction. Every node tracks the age of revisions with its own clock,
+/// so a new leader can continue the previous leader's schedule.
+/// </summary>
+/// <param name="options">The limits.</param>
+/// <param name="getGaps">Returns the skipped revisions, which do not count toward the limit. Null means that there are none.</param>
+internal sealed class CompactionSchedule(CompactionOptions options, Func<RevisionGaps>? getGaps = null)
+{
+    /// <summary>Compaction advances in steps of one tenth of the age or revision limit, so that it runs infrequently.</summary>
+    private const int Steps = 10;
+
+    /// <summary>The revision of an empty store.</summary>
+    private const long FirstRevision = 1;
+
+    private readonly Queue<(TimeSpan At, long Revision)> _samples = [];
+    private TimeSpan _nextSampleAt;
+    private long _sampledRevision = FirstRevision;
+    private long _expiredRevision = FirstRevision;
+
+    /// <summary>Returns the revision to compact, or null. Call this method periodically on every node, including followers.</summary>
+    public long? Find(TimeSpan now, long revision, long compacted)
+    {
+        if (options.MaxAge is { } maxAge) UpdateSamples(now, revision, maxAge);
+        var due = _expiredRevision;
+        var gaps = getGaps?.Invoke() ?? RevisionGaps.None;
+        if (options.MaxRevisions is { } maxRevisions
+            && gaps.Subtract(revision, (long)maxRevisions + (maxRevisions / Steps)) > Math.Max(compacted, FirstRevision))
+            due = Math.Max(due, gaps.Subtract(revision, maxRevisions));
+        return due > Math.Max(compacted, FirstRevision) ? due : null;
+    }
+
+    private void UpdateSamples(TimeSpan now, long revision, TimeSpan maxAge)
+    {
+        if (revision > _sampledRevision && now >= _nextSampleAt)
+        {
+            _samples.Enqueue((now, revision));
+            (_sampledRevision, _nextSampleAt) = (revision, now + (maxAge / Steps));
+        }
+
+        while (_samples.TryPeek(out var oldest) && now - oldest.At >= maxAge) _expiredRevision = _samples.Dequeue().Revision;
     }
 }

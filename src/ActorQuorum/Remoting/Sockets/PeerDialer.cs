@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -9,7 +10,10 @@ using Akka.Remote.Transport;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Opens the outgoing connections of a transport.</summary>
+/// <summary>
+/// Opens the outgoing connections of a transport. An attempt waits for its backoff, and then has one timeout to resolve the name, connect
+/// and complete the TLS handshake. A connection is closed when its name moves to another address.
+/// </summary>
 internal sealed class PeerDialer(SocketTransport transport, ReloadedFiles<TlsIdentity>? identity, CancellationToken stopping)
 {
     private readonly DialBackoff _backoff = new(TimeProvider.System);
@@ -80,5 +84,110 @@ internal sealed class PeerDialer(SocketTransport transport, ReloadedFiles<TlsIde
             "moved", association.RemoteAddress,
             $"{at.Host} now resolves to {string.Join(", ", current.AsEnumerable())} instead of {reached}. Connecting again.");
         association.Close(DisassociateInfo.Unknown);
+    }
+}
+
+/// <summary>
+/// Exponential backoff for connection attempts. Akka would retry immediately, and each attempt creates several actors and
+/// exceptions.
+/// </summary>
+internal sealed class DialBackoff(TimeProvider time)
+{
+    /// <summary>This delay plus the connection timeout must be shorter than Akka's handshake timeout.</summary>
+    public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(500);
+
+    private static readonly TimeSpan s_firstDelay = TimeSpan.FromMilliseconds(50);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Address, (TimeSpan Delay, long FailedAt)> _failures = [];
+    private TaskCompletionSource _reset = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Waits until the next attempt is due, or until <see cref="Reset"/> is called.</summary>
+    public async Task WaitAsync(Address address, CancellationToken cancellationToken)
+    {
+        Task reset;
+        TimeSpan remaining;
+        lock (_gate)
+        {
+            if (!_failures.TryGetValue(address, out var last)) return;
+            remaining = last.Delay - time.GetElapsedTime(last.FailedAt);
+            reset = _reset.Task;
+        }
+
+        if (remaining <= TimeSpan.Zero) return;
+        await reset.WaitAsync(remaining, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    public void OnFailed(Address address)
+    {
+        lock (_gate)
+        {
+            var delay = _failures.TryGetValue(address, out var last) ? last.Delay * 2 : s_firstDelay;
+            _failures[address] = (delay < MaxDelay ? delay : MaxDelay, time.GetTimestamp());
+        }
+    }
+
+    public void OnConnected(Address address)
+    {
+        lock (_gate) _failures.Remove(address);
+    }
+
+    /// <summary>Cancels all delays. Called for each inbound connection, which may mean that an unreachable member is back.</summary>
+    public void Reset()
+    {
+        lock (_gate)
+        {
+            if (_failures.Count == 0) return;
+            _failures.Clear();
+            _reset.SetResult();
+            _reset = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
+}
+
+/// <summary>Resolves the host names of other members. A result serves one attempt to connect, because addresses can change.</summary>
+internal sealed class PeerNames(Func<HostAndPort, Task<IPAddress[]>> resolve)
+{
+    private const int MaxLookups = 1024;
+
+    /// <summary>A name server may return only some of a name's addresses, so a single miss proves little.</summary>
+    private const int MissesOfMovedName = 2;
+
+    private readonly ConcurrentDictionary<HostAndPort, Task<IPAddress[]>> _lookups = new();
+
+    /// <summary>A lookup that outlasts its attempt serves the next one. Otherwise a slow name server would fail them all.</summary>
+    /// <exception cref="SocketException">The name does not resolve, or the token was cancelled first.</exception>
+    public async Task<IPAddress[]> ResolveAsync(HostAndPort address, CancellationToken cancellationToken)
+    {
+        if (_lookups.Count >= MaxLookups) _lookups.Clear();
+        var lookup = _lookups.GetOrAdd(address, resolve);
+        await ((Task)lookup).WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!lookup.IsCompleted) throw new SocketException((int)SocketError.TryAgain, "the name server has not answered yet");
+        _lookups.TryRemove(address, out _);
+        return await lookup.ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Waits until a name no longer has the address that a connection uses. Such a connection may never fail by itself: when pods
+    /// restart together, a stale name can lead to another member, which accepts the connection and refuses the messages.
+    /// </summary>
+    /// <returns>The new addresses, or null if the connection was closed first.</returns>
+    public async Task<IPAddress[]?> WaitForMoveAsync(HostAndPort address, IPAddress connected, TimeSpan interval, Task closed)
+    {
+        for (var misses = 0; ;)
+        {
+            await closed.WaitAsync(interval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (closed.IsCompleted) return null;
+            try
+            {
+                var current = await resolve(address).ConfigureAwait(false);
+                misses = current.Contains(connected) ? 0 : misses + 1;
+                if (misses >= MissesOfMovedName) return current;
+            }
+            catch (SocketException)
+            {
+                // A failure of the name server must not break a working connection.
+            }
+        }
     }
 }

@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.NodeState;
+using ActorQuorum.Platform.Files;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election.Priorities;
@@ -9,6 +10,10 @@ namespace ActorQuorum.Actors.Election.Priorities;
 /// Decides when the leader hands over to a member with a higher priority (dissertation §3.10; docs/internals/protocols.md, "Priorities").
 /// Each member states only its own priority, and the leadership moves only upwards, so different configuration files cause no circle.
 /// </summary>
+/// <remarks>
+/// Each member judges its own <see cref="NodeFitness"/>. The leader's <see cref="SuccessorWatch"/> tracks since when each follower has
+/// been ready, and <see cref="HandOverBackoff"/> makes a member wait longer after each failure. Only the ElectionActor calls them.
+/// </remarks>
 internal sealed class PriorityHandOver(NodeSetup node, RaftCore core)
 {
     /// <summary>How long a member must be ready without a break, in election timeouts. Each failure doubles this time.</summary>
@@ -98,5 +103,141 @@ internal sealed class PriorityHandOver(NodeSetup node, RaftCore core)
             "{Successor} did not take over from {Node}. It must be healthy for {Seconds:0.#} s before the next attempt. "
             + "Check its disk and network, or lower its election.priority",
             node.NameOf(successor), node.Name, GetWait(_backoff.CountFailures(successor, now)).TotalSeconds);
+    }
+}
+
+/// <summary>Tracks, for one term of this leader, since when each follower with a higher priority has been ready to take over.</summary>
+internal sealed class SuccessorWatch(NodeSetup node, RaftCore core, TimeSpan start)
+{
+    private readonly TimeSpan _timeout = node.Options.Election.Timeout;
+    private readonly TrailingIndex _appended = new(node.Options.Election.Timeout, core.Log.LastIndex);
+    private readonly Dictionary<MemberId, TimeSpan> _readySince = [];
+    private readonly HashSet<MemberId> _absentees = [];
+
+    public long Term { get; } = core.Term;
+
+    public TimeSpan Start => start;
+
+    /// <summary>Returns null if the member is not ready.</summary>
+    public TimeSpan? GetReadySince(MemberId member) => _readySince.TryGetValue(member, out var since) ? since : null;
+
+    /// <summary>Whether the member has been silent or disconnected in this term, as it is during a restart.</summary>
+    public bool WasAbsent(MemberId member) => _absentees.Contains(member);
+
+    public void RecordAbsence(MemberId member)
+    {
+        _absentees.Add(member);
+        Reset(member);
+    }
+
+    public void Reset(MemberId member) => _readySince.Remove(member);
+
+    public void Update(TimeSpan now)
+    {
+        _appended.Follow(core.Log.LastIndex, now);
+        foreach (var follower in core.Followers)
+        {
+            if (IsSilent(follower, now)) RecordAbsence(follower.Id);
+            else if (IsReady(follower, now)) _readySince.TryAdd(follower.Id, now);
+            else Reset(follower.Id);
+        }
+    }
+
+    private bool IsReady(Progress follower, TimeSpan now) =>
+        follower.Priority > node.Options.Election.Priority && IsVoting(follower) && follower.MatchIndex >= _appended.Value
+        && !NodeFitness.HasAlarm(node.View, follower.Id) && IsFullyConnected(follower, now);
+
+    /// <summary>
+    /// Whether the follower reaches every voter that this leader reaches. A voter that is down therefore prevents nothing. A follower of
+    /// an older release cannot tell, and is trusted.
+    /// </summary>
+    private bool IsFullyConnected(Progress follower, TimeSpan now) =>
+        follower.LastReply?.Candidacy is not { Reaches: var reached }
+        || (reached.Contains(core.Self) && core.Followers.All(other =>
+            other == follower || !IsVoting(other) || IsSilent(other, now) || reached.Contains(other.Id)));
+
+    private bool IsVoting(Progress follower) => core.Membership.IsVoter(follower.Id) && core.CountsForQuorum(follower);
+
+    private bool IsSilent(Progress follower, TimeSpan now) => now - follower.LastHeard >= _timeout;
+}
+
+/// <summary>Decides whether this node could do a leader's work, as far as the Raft core cannot know it.</summary>
+internal sealed class NodeFitness(NodeSetup node)
+{
+    /// <summary>How long priorities do not undo a hand-over. This leaves an operator time to stop the former leader.</summary>
+    public static readonly TimeSpan HandOverHold = TimeSpan.FromMinutes(1);
+
+    /// <summary>Ends before the hold, so that this node is ready again when the next leader chooses.</summary>
+    private static readonly TimeSpan s_resignation = TimeSpan.FromSeconds(45);
+
+    private readonly TrailingIndex _committed = new(node.Options.Election.Timeout, first: 0);
+    private TimeSpan _declinesUntil;
+
+    public static bool HasAlarm(NodeView view, MemberId member) =>
+        view.State.View.Alarms is { IsEmpty: false } alarms
+        && alarms.Raised.Concat(alarms.Activated).Any(alarm => alarm.MemberId == member.Value);
+
+    /// <summary>Records that this leader was asked to hand over. It may be about to stop, so it does not ask for the role back.</summary>
+    public void Resign(TimeSpan now) => _declinesUntil = now + s_resignation;
+
+    public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
+    {
+        _committed.Follow(commitIndex, now);
+        return now >= _declinesUntil && appliedIndex >= _committed.Value
+            && node.View is { IsStopping: false, DiskSpace: DiskSpace.Enough } && !HasAlarm(node.View, node.Self);
+    }
+}
+
+/// <summary>
+/// Counts how often each member has failed to take or keep the leadership. Followers count too, because any of them may be the next
+/// leader. The counts are kept only in memory.
+/// </summary>
+internal sealed class HandOverBackoff
+{
+    private const int MaxFailures = 6;
+
+    /// <summary>A member that has led for this long has recovered. If it loses the role sooner, that counts as a failure.</summary>
+    private static readonly TimeSpan s_probation = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan s_memory = TimeSpan.FromHours(1);
+
+    private readonly Dictionary<MemberId, (int Count, TimeSpan At)> _failures = [];
+    private (MemberId Id, int Priority, TimeSpan Since, TimeSpan LastSeen) _leader;
+
+    public int CountFailures(MemberId member, TimeSpan now) =>
+        _failures.TryGetValue(member, out var failures) && now - failures.At < s_memory ? failures.Count : 0;
+
+    public void RecordFailure(MemberId member, TimeSpan now) =>
+        _failures[member] = (Math.Min(CountFailures(member, now) + 1, MaxFailures), now);
+
+    /// <summary>Records that a member is the leader now.</summary>
+    public void RecordLeader(MemberId leader, int priority, TimeSpan now)
+    {
+        if (leader == _leader.Id)
+        {
+            (_leader.Priority, _leader.LastSeen) = (priority, now);
+            return;
+        }
+
+        if (_leader.LastSeen - _leader.Since >= s_probation) _failures.Remove(_leader.Id);
+        else if (priority < _leader.Priority) RecordFailure(_leader.Id, now);
+        _leader = (leader, priority, now, now);
+    }
+}
+
+/// <summary>
+/// Follows a rising index with a delay of one to two periods. Whatever has not reached the delayed index is behind. Under load, a
+/// comparison with the current index would always fail.
+/// </summary>
+internal sealed class TrailingIndex(TimeSpan period, long first)
+{
+    private long _next = first;
+    private TimeSpan _nextAt;
+
+    public long Value { get; private set; } = first;
+
+    public void Follow(long index, TimeSpan now)
+    {
+        if (now >= _nextAt) (Value, _next, _nextAt) = (_next, index, now + period);
     }
 }

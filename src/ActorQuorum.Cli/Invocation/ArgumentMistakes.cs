@@ -1,0 +1,57 @@
+using System.CommandLine;
+using System.CommandLine.Parsing;
+using System.Text.Unicode;
+using ActorQuorum.Configuration.Reading;
+using ActorQuorum.TextFiles;
+
+namespace ActorQuorum.Cli.Invocation;
+
+/// <summary>
+/// Finds misspelled options. System.CommandLine treats an unknown option as a positional argument if it can, so
+/// <c>put key --prev-vk</c> would write the value "--prev-vk".
+/// </summary>
+internal static class MisspelledOptions
+{
+    /// <summary>Returns an error for the first misspelled option, or null.</summary>
+    public static string? Find(ParseResult parsed)
+    {
+        // Such a command parses its own flags.
+        if (parsed.CommandResult.Command is DocumentedCommand { HasOwnFlags: true }) return null;
+        var arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).ToArray();
+        var afterDashes = parsed.Tokens.Reverse().TakeWhile(token => token.Type != TokenType.DoubleDash).Count();
+        var allowed = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? afterDashes : 0;
+        var found = arguments.SkipLast(allowed).FirstOrDefault(argument => argument.Value.Length > 1 && argument.Value[0] == '-');
+        return found is null
+            ? null
+            : $"'{found.Value}' is not an option of {parsed.CommandResult.Command.Name}. "
+                + "If it is a value, put it after -- at the end of the line.";
+    }
+}
+
+internal static class MisspelledCommands
+{
+    /// <summary>Returns an error for an unknown command, or null.</summary>
+    public static string? Find(ParseResult parsed)
+    {
+        var group = parsed.CommandResult.Command;
+        string[] known = [.. group.Subcommands.Where(command => !command.Hidden).Select(command => command.Name)];
+        if (known.Length == 0 || parsed.UnmatchedTokens is not [var word, ..]) return null;
+        var name = group is RootCommand ? ThisProgram.Name : group.Name;
+        return Spelling.Nearest(word, known) is { } nearest
+            ? $"{name} has no command '{word}'. Did you mean '{nearest}'?"
+            : $"{name} has no command '{word}'.";
+    }
+}
+
+/// <summary>Finds arguments that are not UTF-8, as in a script saved in Windows-1252. The runtime silently replaces their bytes.</summary>
+internal static class InvalidArguments
+{
+    private const string RawArguments = "/proc/self/cmdline";
+
+    /// <summary>Returns an error, or null. Only Linux can tell a replaced byte from a replacement character that was typed.</summary>
+    public static string? Find(string[] args) =>
+        Array.FindIndex(args, word => word.Contains('\uFFFD', StringComparison.Ordinal)) is >= 0 and var index
+        && File.Exists(RawArguments) && !Utf8.IsValid(File.ReadAllBytes(RawArguments))
+            ? $"argument {index + 1} has {SavedText.InvalidAdvice}. To store other bytes, use put --file."
+            : null;
+}
