@@ -104,7 +104,7 @@ public static class QuorumHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.WithHealthCheck(
             "quorum",
-            new QuorumHealthCheck(static node => new NodeHealth(node)),
+            new QuorumHealthCheck(static node => new ReadyCheck(node)),
             failureStatus,
             tags ?? ["akka", "quorum", "ready"]);
     }

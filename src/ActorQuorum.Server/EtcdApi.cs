@@ -24,12 +24,12 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private const int MessageOverheadBytes = 512 << 10;
 
     private readonly ServerServices _services;
-    private readonly NodeMetrics _metrics;
+    private readonly MetricExport _metrics;
     private readonly GrpcRoutes _routes;
     private readonly GrpcMiddleware _grpc;
     private readonly JsonGateway _gateway;
-    private readonly NodePages _pages;
-    private readonly NodePages _monitoringPages;
+    private readonly MonitorPages _pages;
+    private readonly MonitorPages _monitoringPages;
     private readonly BrowserCheck _browsers;
     private readonly OpenApiWarning _openWarning;
 

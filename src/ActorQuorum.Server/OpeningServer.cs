@@ -84,9 +84,9 @@ internal sealed class OpeningServer(Func<string> describe) : IHttpApplication<Ht
         if (context.Request.Path == "/") context.Response.Headers["Refresh"] = "2";
         var reply = context.Request.Path.Value switch
         {
-            "/livez" => NodePages.ToReply(problem: null),
-            "/readyz" => NodePages.ToReply($"member failed: {describe()}"),
-            "/health" => NodePages.ToHealthReply(context.Request.Query["serializable"] == "true" ? null : $"STARTING {describe()}", []),
+            "/livez" => MonitorPages.ToReply(problem: null),
+            "/readyz" => MonitorPages.ToReply($"member failed: {describe()}"),
+            "/health" => MonitorPages.ToHealthReply(context.Request.Query["serializable"] == "true" ? null : $"STARTING {describe()}", []),
             "/" or "/metrics" => HttpReply.Text(Unavailable, $"{describe()}\n"),
             _ => HttpReply.Failure(ErrorTable.Starting(describe())),
         };

@@ -1,5 +1,5 @@
 using ActorQuorum.Core;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 

@@ -12,7 +12,7 @@ internal sealed class VotingInstruments : IDisposable
 
     public VotingInstruments(object scope, VotingView view, DiscoveryCounters tally)
     {
-        _meter = NodeInstruments.CreateMeter(NodeInstruments.MeterName, scope, view.Status.Name);
+        _meter = RaftInstruments.CreateMeter(RaftInstruments.MeterName, scope, view.Status.Name);
         Gauge(
             "actorquorum.voting.master", "{node}", "1 while this node is the master.",
             () => view.Status.Role == VotingRole.Master ? 1 : 0);

@@ -6,7 +6,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.Voting.Actors;
 using ActorQuorum.Voting.Discovery;
 using ActorQuorum.Voting.Epochs;
@@ -18,9 +18,9 @@ namespace ActorQuorum.Voting;
 /// <summary>A node that runs in this process and takes part in the constant election (docs/start/elect-a-master.md).</summary>
 public sealed partial class VotingNode : IAsyncDisposable
 {
-    private readonly NodeEnvironment _environment;
+    private readonly RealEnvironment _environment;
     private readonly VotingActors _actors;
-    private readonly NodeDiscovery _discovery;
+    private readonly PeerDiscovery _discovery;
     private readonly IEpochStore _epochs;
     private readonly VotingInstruments _instruments;
     private readonly RoleScripts _roles;
@@ -30,7 +30,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     private readonly Task _closed;
 
     private VotingNode(
-        NodeEnvironment environment, VotingActors actors, NodeDiscovery discovery, IEpochStore epochs,
+        RealEnvironment environment, VotingActors actors, PeerDiscovery discovery, IEpochStore epochs,
         TaskCompletionSource<VotingStop?> ending, RoleScripts roles, ILogger logger)
     {
         _environment = environment;
@@ -124,7 +124,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     private static async Task<VotingNode> StartAsync(
         VotingNodeOptions options, ILoggerFactory loggers, StartedComponents started, CancellationToken cancellationToken)
     {
-        var time = NodeTime.Instance;
+        var time = ThreadedTime.Instance;
         var logger = loggers.CreateLogger("ActorQuorum.Node");
         var peerLogger = loggers.CreateLogger("ActorQuorum.Transport");
         var clusterId = VotingStartup.GetClusterId(options.ClusterName);
@@ -138,12 +138,12 @@ public sealed partial class VotingNode : IAsyncDisposable
         var self = VotingStartup.CreateSelf(options, (IPEndPoint)listener.LocalEndPoint!, time);
         var system = await Task.Run(() => VotingStartup.CreateSystem(options, self, listener, loggers), cancellationToken)
             .ConfigureAwait(false);
-        var environment = started.Add(new NodeEnvironment(system, VotingPeers.CreateOptions(clusterId, self, time), time, loggers));
+        var environment = started.Add(new RealEnvironment(system, VotingPeers.CreateOptions(clusterId, self, time), time, loggers));
         var roles = started.Add(
             RoleScripts.Create(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
         var throttle = new LogThrottle(time, VotingPeers.WarningPeriod);
         var broadcast = new UdpBroadcast(VotingStartup.GetBroadcastEndPoint(options), time, peerLogger, throttle);
-        var discovery = started.Add(new NodeDiscovery(broadcast, clusterId, self, peerLogger, throttle));
+        var discovery = started.Add(new PeerDiscovery(broadcast, clusterId, self, peerLogger, throttle));
         var actors = VotingActors.Start(environment.Actors, new()
         {
             Options = VotingStartup.ToCoreOptions(options, self),

@@ -30,7 +30,7 @@ public sealed class RouteTests(RunningNodes nodes)
         [
             .. s_methods.Select(ToItem),
             .. GatewayRoutes.Paths.Select(path => $"route POST {path}"),
-            .. NodePages.Paths.Select(path => $"route GET {path}"),
+            .. MonitorPages.Paths.Select(path => $"route GET {path}"),
         ];
 
         var added = await FindServedAsync(declared.Except(ReleasedItems.All));

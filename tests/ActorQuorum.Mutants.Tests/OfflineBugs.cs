@@ -40,7 +40,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
 
         // A sole founder needs no other node to found a cluster. If it is reset after the cluster has grown, it forms a second cluster.
         Bug("Reset", "reset node founds a new cluster",
-            new Edit("src/ActorQuorum/NodeState/NodeSetup.cs", "identity.IsJoining || storage.IsReset,", "identity.IsJoining,"))
+            new Edit("src/ActorQuorum/Replicas/Replica.cs", "identity.IsJoining || storage.IsReset,", "identity.IsJoining,"))
             with { Nodes = 1, Changes = true },
 
         Bug("Solo", "peers from another cluster accepted",

@@ -23,7 +23,7 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.
         new("state check ends before a small state is hashed",
-            new Edit("src/ActorQuorum/Actors/Snapshots/StateHasher.cs", "Spend(sizeBytes)", "Spend(SnapshotDisk.PieceBytes)"),
+            new Edit("src/ActorQuorum/Actors/Upkeep/StateHasher.cs", "Spend(sizeBytes)", "Spend(UpkeepDisk.PieceBytes)"),
             new Edit("src/ActorQuorum/Duties/Alarms/StateCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
         {
             FirstSeed = 30, Nodes = 3, Seconds = 15, Snapshots = true, Faults = ["FlipBit"],

@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that keep the leadership from the member with the highest priority.</summary>
 public sealed class PriorityBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Priorities = "src/ActorQuorum/Actors/Election/Priorities/PriorityHandOver.cs";
+    private const string Priorities = "src/ActorQuorum/Actors/Election/PriorityHandOver.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

@@ -31,7 +31,7 @@ public sealed class ReaderBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("hash does not notice a compaction",
             new Edit(View, "compacted.Value != Compacted;", "compacted.Value < Compacted;")),
         Bug("donor does not read its value files",
-            new Edit(Node + "Actors/Snapshots/ValueHealer.cs",
+            new Edit(Node + "Actors/Values/ValueHealer.cs",
                 "found.Newest.ModRevision != wanted.Revision",
                 "found.Newest.ModRevision != wanted.Revision || found.Newest.Reference is not null"))
             with { Faults = ["DamageValues"] },

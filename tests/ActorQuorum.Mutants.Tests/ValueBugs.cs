@@ -14,7 +14,7 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("values not flushed before their snapshot", ["PowerLoss", "InterruptedReclaim"],
             new Edit(Snapshots + "SnapshotTaker.cs", "node.Store.Values!.Writer.Flush();", "{ }")),
         Bug("value file deleted while a snapshot refers to it", ["Crash", "InterruptedReclaim"],
-            new Edit(Snapshots + "ValueReclaimer.cs", "!disk.Snapshots.RefersTo(file.Number)", "true")),
+            new Edit("src/ActorQuorum/Actors/Values/ValueReclaimer.cs", "!disk.Snapshots.RefersTo(file.Number)", "true")),
         Bug("checksum of a value not verified", ["DamageValues"],
             new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& Crc32C.Append(0, into) == crc", "")),
         Bug("old versions skipped when space is reclaimed", ["Crash"],

@@ -1,13 +1,13 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Node;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.Server.Tests.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Tests;
@@ -133,7 +133,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
     public Task<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
         => QueryAsync(query, consistency, cancellationToken);
 
-    public virtual Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
+    public virtual Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
     public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 

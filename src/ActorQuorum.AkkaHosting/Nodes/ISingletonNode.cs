@@ -1,5 +1,5 @@
 using ActorQuorum.Node;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting.Nodes;
@@ -17,7 +17,7 @@ internal interface ISingletonNode
 
     Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken);
 
-    Task<NodeInspection> InspectAsync(CancellationToken cancellationToken);
+    Task<DebugReport> InspectAsync(CancellationToken cancellationToken);
 
     /// <summary>Hands over to <paramref name="successor"/>, or to the most up-to-date follower by default.</summary>
     Task<bool> HandOverAsync(TimeSpan timeout, MemberId successor = default);
@@ -36,7 +36,7 @@ internal sealed class SingletonNode(QuorumNode node) : ISingletonNode
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken) =>
         node.WhileLeadingAsync(work, cancellationToken);
 
-    public Task<NodeInspection> InspectAsync(CancellationToken cancellationToken) => node.InspectAsync(cancellationToken);
+    public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) => node.InspectAsync(cancellationToken);
 
     public Task<bool> HandOverAsync(TimeSpan timeout, MemberId successor = default) =>
         ((IServedNode)node).HandOverAsync(successor, timeout);

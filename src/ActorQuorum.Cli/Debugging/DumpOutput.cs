@@ -9,7 +9,7 @@ namespace ActorQuorum.Cli.Debugging;
 /// <summary>Prints dumps: as a table, as one line per field, or as one JSON object per node.</summary>
 internal static class DumpOutput
 {
-    public static void Print(NodeDump[] dumps, OutputFormat format)
+    public static void Print(MemberDump[] dumps, OutputFormat format)
     {
         switch (format)
         {
@@ -19,7 +19,7 @@ internal static class DumpOutput
         }
     }
 
-    private static void PrintTables(NodeDump[] dumps)
+    private static void PrintTables(MemberDump[] dumps)
     {
         var answers = dumps.Where(dump => dump.Dump is not null).ToArray();
         if (answers.Length > 0) Tables.Print(NodeTable(answers));
@@ -34,7 +34,7 @@ internal static class DumpOutput
             Console.WriteLine($"{failure.Name} at {failure.Address}: {failure.Reason}");
     }
 
-    private static Table NodeTable(NodeDump[] answers)
+    private static Table NodeTable(MemberDump[] answers)
     {
         var table = Tables.Create(["", .. answers.Select(dump => Markup.Escape(dump.Name))]);
         table.AddRow(["endpoint", .. answers.Select(dump => Markup.Escape(dump.Address))]);
@@ -80,7 +80,7 @@ internal static class DumpOutput
     }
 
     /// <summary>Prints one line per field with its full path, such as <c>n1.follower.n2.match: 7</c>.</summary>
-    private static void PrintLines(NodeDump[] dumps)
+    private static void PrintLines(MemberDump[] dumps)
     {
         foreach (var dump in dumps)
         {
@@ -102,7 +102,7 @@ internal static class DumpOutput
 
     private static string Hyphenate(string name) => name.Replace(' ', '-');
 
-    private static void PrintJson(NodeDump[] dumps) => JsonOutput.Print(json => json.WriteObjects(dumps, dump =>
+    private static void PrintJson(MemberDump[] dumps) => JsonOutput.Print(json => json.WriteObjects(dumps, dump =>
     {
         json.WriteString("name", dump.Name);
         json.WriteString("endpoint", dump.Address);

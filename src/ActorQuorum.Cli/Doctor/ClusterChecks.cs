@@ -1,6 +1,6 @@
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Cli.Doctor;
 

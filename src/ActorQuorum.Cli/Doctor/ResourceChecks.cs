@@ -1,7 +1,7 @@
 using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Cli.Doctor;
 

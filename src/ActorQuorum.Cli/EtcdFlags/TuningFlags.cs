@@ -1,7 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Cli.EtcdFlags;
 

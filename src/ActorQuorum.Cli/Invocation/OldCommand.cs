@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server.Debug.Wire;
 
 namespace ActorQuorum.Cli.Invocation;

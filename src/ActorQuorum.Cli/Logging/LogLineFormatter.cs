@@ -12,7 +12,7 @@ internal sealed class LogLineFormatter(bool coloured) : ITextFormatter
 
     public void Format(LogEvent logEvent, TextWriter output)
     {
-        var node = NodeNameEnricher.Get(logEvent);
+        var node = NameEnricher.Get(logEvent);
         var line = new LogLine(LogLine.Stamp(logEvent.Timestamp), Mark(logEvent), node, Message(logEvent, node + " "));
         output.WriteLine(coloured ? Palette.Paint(line) : line.ToString());
         if (logEvent.Exception is { } exception)

@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server;
 using Microsoft.Extensions.Logging;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Logging;
 using ActorQuorum.Configuration;
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.Voting;
 using Microsoft.Extensions.Logging;
 using Serilog.Extensions.Logging;
@@ -25,7 +25,7 @@ internal sealed class VotingProcess
         var service = new ServiceManager();
         using var stop = new StopRequests(belongsToCluster, readsKeyPresses: !belongsToCluster);
         VotingNode? node = null;
-        using var log = NodeLog.Create(logging, () => node?.Status.Name ?? options.Name ?? "--", debug);
+        using var log = LogSetup.Create(logging, () => node?.Status.Name ?? options.Name ?? "--", debug);
         using var loggers = new SerilogLoggerFactory(log);
         using var starting = new CancellationTokenSource();
         try

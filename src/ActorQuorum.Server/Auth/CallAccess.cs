@@ -7,7 +7,7 @@ using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;

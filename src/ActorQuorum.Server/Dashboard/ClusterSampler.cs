@@ -12,7 +12,7 @@ internal sealed class ClusterSampler
     /// <summary>A longer time between two surveys means that the node was paused. The charts show a gap instead of an average.</summary>
     private static readonly TimeSpan s_maxPeriod = TimeSpan.FromSeconds(25);
 
-    private Dictionary<MemberId, NodeSummary> _previous = [];
+    private Dictionary<MemberId, PeerSummary> _previous = [];
     private TimeSpan? _previousAt;
     private long _lastLedTerm;
 
@@ -56,7 +56,7 @@ internal sealed class ClusterSampler
         DurationBuckets.Quantile(durations, 0.99) is { } seconds ? Math.Round(seconds * 1000, 2) : null;
 
     /// <summary>Counts the new terms that had a leader. The first leader that a node learns of is not a change.</summary>
-    private int CountLeaderChanges(NodeSummary self)
+    private int CountLeaderChanges(PeerSummary self)
     {
         long[] terms = [.. self.Elections.Where(each => !each.Leader.IsNone && each.Term > _lastLedTerm).Select(each => each.Term)];
         if (terms.Length == 0) return 0;
@@ -69,7 +69,7 @@ internal sealed class ClusterSampler
     private sealed record Activity(double Seconds, long Requests, long[] Writes, long[] Flushes)
     {
         /// <summary>Returns null if the member has restarted, because that resets its counters.</summary>
-        public static Activity? Between(NodeSummary before, NodeSummary after)
+        public static Activity? Between(PeerSummary before, PeerSummary after)
         {
             var activity = new Activity(
                 (after.Uptime - before.Uptime).TotalSeconds, after.Requests - before.Requests,

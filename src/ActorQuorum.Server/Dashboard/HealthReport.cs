@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.StateMachine;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Server.Dashboard;
 
@@ -13,7 +13,7 @@ internal sealed class ObservedMember
 
     private const int MaxSummaries = 6;
 
-    private readonly Queue<NodeSummary> _summaries = new();
+    private readonly Queue<PeerSummary> _summaries = new();
     private TimeSpan? _lastResponseAt;
     private bool _isConnected;
 
@@ -23,7 +23,7 @@ internal sealed class ObservedMember
     public TimeSpan? Silence { get; private set; }
 
     /// <summary>The member's latest state, or null if it is not responding.</summary>
-    public NodeSummary? Summary { get; private set; }
+    public PeerSummary? Summary { get; private set; }
 
     /// <summary>The highest feature level that the member supports, or null if it is not connected.</summary>
     public int? SupportedLevel { get; private set; }
@@ -72,7 +72,7 @@ internal sealed class ObservedMember
         Silence = now - _lastResponseAt;
     }
 
-    private IReadOnlyList<long> GetRecentCounts(Func<NodeSummary, IReadOnlyList<long>> getCounts)
+    private IReadOnlyList<long> GetRecentCounts(Func<PeerSummary, IReadOnlyList<long>> getCounts)
     {
         if (Summary is null) return [];
         var (first, last) = (getCounts(_summaries.Peek()), getCounts(Summary));

@@ -1,5 +1,5 @@
 using ActorQuorum.Node;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Server.Errors;
 using Grpc.Core;
@@ -18,7 +18,7 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
         return ToResponse(await inspectable.InspectAsync(context.CancellationToken));
     }
 
-    private static DumpResponse ToResponse(NodeInspection inspection)
+    private static DumpResponse ToResponse(DebugReport inspection)
     {
         var status = inspection.Status;
         var response = new DumpResponse

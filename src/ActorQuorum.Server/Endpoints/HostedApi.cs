@@ -69,7 +69,7 @@ internal sealed class HostedApi : IDisposable
         GatewayRoutes.Prefix + "{**path}", GatewayRoutes.LegacyPrefix + "{**path}",
     ];
 
-    public static IEnumerable<string> PagePaths => NodePages.Paths;
+    public static IEnumerable<string> PagePaths => MonitorPages.Paths;
 
     /// <exception cref="InvalidOperationException">No node is registered, or it has settings that need a standalone server.</exception>
     public static HostedApi GetOrCreate(IServiceProvider hostServices) => hostServices.GetService<QuorumStart>() is { } start

@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;

@@ -3,7 +3,7 @@ using ActorQuorum.Node;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd.Wire;
@@ -98,7 +98,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
         var response = new StatusResponse
         {
             Header = node.Header(),
-            Version = NodePages.ApiVersion,
+            Version = MonitorPages.ApiVersion,
             DbSize = Math.Max(status.StoreSizeBytes, status.StateSizeBytes + status.ValueFilesSizeBytes),
             DbSizeInUse = Math.Max(status.StoreSizeBytes, status.StateSizeBytes),
             Leader = status.Leader.Value,

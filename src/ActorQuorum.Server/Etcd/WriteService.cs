@@ -6,7 +6,7 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 using Grpc.Core;
 

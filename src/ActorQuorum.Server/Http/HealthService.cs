@@ -9,7 +9,7 @@ using static Grpc.Health.V1.HealthCheckResponse.Types;
 namespace ActorQuorum.Server.Http;
 
 /// <summary>gRPC's health protocol, <c>grpc.health.v1</c>. It bypasses the access checks, because probes cannot log in.</summary>
-internal sealed class HealthService(NodeProbes probes, CallDrain drain, TimeProvider time) : IServiceMethodProvider<HealthService>
+internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimeProvider time) : IServiceMethodProvider<HealthService>
 {
     public const string Liveness = "liveness";
     public const string Readiness = "readiness";

@@ -2,9 +2,9 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Replicas;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Metrics;
@@ -33,7 +33,7 @@ internal sealed class ServerInstruments : IDisposable
 
     public ServerInstruments(object scope, string node, MemoryBudget budget)
     {
-        _meter = NodeInstruments.CreateMeter(MeterName, scope, node);
+        _meter = RaftInstruments.CreateMeter(MeterName, scope, node);
         _requests = _meter.CreateCounter<long>(RequestsName, "{request}", "Client calls, by API, method and outcome.");
         _durations = _meter.CreateHistogram(
             DurationsName, "s", "From when a call's headers were read until its answer was ready.", tags: null,

@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Solo.Wire;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Solo;

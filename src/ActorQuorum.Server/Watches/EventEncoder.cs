@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Server.Watches;
 

@@ -3,7 +3,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;

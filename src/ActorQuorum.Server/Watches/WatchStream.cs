@@ -4,7 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;

@@ -22,7 +22,7 @@ public sealed class SimulatedSystem
     private readonly ActorSimulation _simulation;
     private readonly Action<ActorSystem> _start;
     private readonly BootstrapSetup _settings;
-    private readonly NodeClock _clock;
+    private readonly DriftingClock _clock;
     private readonly long _number;
 
     internal SimulatedSystem(ActorSimulation simulation, string name, long number, Action<ActorSystem> start, Config? config)

@@ -5,13 +5,13 @@ namespace ActorQuorum.TestKit.Actors;
 /// <summary>Delegates to the clock of the currently running system. Timers are cancelled when that system's process exits.</summary>
 internal sealed class SystemTime(Simulation simulation) : TimeProvider
 {
-    private readonly NodeClock _testClock = new(simulation);
+    private readonly DriftingClock _testClock = new(simulation);
 
     public override long TimestampFrequency => Clock.TimestampFrequency;
 
     public override TimeZoneInfo LocalTimeZone => TimeZoneInfo.Utc;
 
-    private NodeClock Clock => SimulatedProcess.Running?.Clock ?? _testClock;
+    private DriftingClock Clock => SimulatedProcess.Running?.Clock ?? _testClock;
 
     public override long GetTimestamp() => Clock.GetTimestamp();
 

@@ -29,7 +29,7 @@ internal sealed class SimulatedWatcher
     private TimeSpan _maxDelay;
     private readonly List<KeyVersion> _changes = [];
     private SimulatedNode? _node;
-    private NodeActors? _actors;
+    private RaftActors? _actors;
     private Watch? _watch;
     private TimeSpan _reconnectAt;
     private long _nextRevision = 1;

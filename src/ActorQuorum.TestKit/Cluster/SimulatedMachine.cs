@@ -11,7 +11,7 @@ internal sealed class SimulatedMachine(Simulation simulation)
     private TimeSpan _logHangsUntil;
     private TimeSpan _diskHangsUntil;
 
-    public NodeClock Clock { get; private set; } = new(simulation);
+    public DriftingClock Clock { get; private set; } = new(simulation);
 
     public TimeSpan WallClockError
     {
@@ -28,7 +28,7 @@ internal sealed class SimulatedMachine(Simulation simulation)
     public ulong KnownIncarnation { get; set; }
 
     /// <summary>Returns the clock for a new process.</summary>
-    public NodeClock RestartClock()
+    public DriftingClock RestartClock()
     {
         KnownIncarnation = 0;
         return Clock = new(simulation) { DriftPerMillion = Clock.DriftPerMillion, WallClockError = Clock.WallClockError };

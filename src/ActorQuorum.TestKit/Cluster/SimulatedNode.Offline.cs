@@ -114,7 +114,7 @@ public sealed partial class SimulatedNode
 
     private IReadOnlyList<Entry> ReadStoredEntries(out long baseIndex, out long term)
     {
-        using var storage = NodeStorage.Open(
+        using var storage = LiveStorage.Open(
             Disk, _options, Identity, Machine.NewIncarnation, new KeyValueStore(processors: Builder.ToProcessors(Name, _logger)));
         using var log = storage.Log;
         (baseIndex, term) = (storage.Durable.Base.Index, storage.Durable.State.Term);

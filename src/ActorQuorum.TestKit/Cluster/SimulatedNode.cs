@@ -4,9 +4,9 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Watches;
@@ -36,7 +36,7 @@ public sealed partial class SimulatedNode
     private readonly ILogger _logger;
     private readonly InvariantSet _invariants;
     private SimulatedProcess? _process;
-    private NodeStorage? _storage;
+    private LiveStorage? _storage;
     private KeyValueStore? _store;
 
     internal SimulatedNode(
@@ -149,7 +149,7 @@ public sealed partial class SimulatedNode
 
     internal SimulatedMachine Machine { get; }
 
-    internal NodeValues Values { get; }
+    internal ValueInspector Values { get; }
 
     internal string ValueDirectory => EraDirectories.GetValuePath(_options.DataDirectory, _era);
 
@@ -182,7 +182,7 @@ public sealed partial class SimulatedNode
     internal TimeSpan ElectionTimeout => _options.Election.Timeout;
 
     /// <summary>The node's actors, or null if it is not running.</summary>
-    internal NodeActors? Actors { get; private set; }
+    internal RaftActors? Actors { get; private set; }
 
     internal InvariantSet Invariants => _invariants;
 
@@ -222,8 +222,8 @@ public sealed partial class SimulatedNode
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Disk.MaxOpenFiles = StorageKeepsItsDescriptors.Limit;
-        Identity = NodeIdentity.Find(Disk, _options);
-        var storage = NodeStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
+        Identity = OwnIdentity.Find(Disk, _options);
+        var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
         storage.Values?.Files.Discarding += number => Values.RecordDamage(storage.Values.Files.GetPath(number));
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now);
@@ -235,7 +235,7 @@ public sealed partial class SimulatedNode
         (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
         if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
-        var setup = new NodeSetup(_options, Identity, storage, store, peers, _ => _logger)
+        var setup = new Replica(_options, Identity, storage, store, peers, _ => _logger)
         {
             Seed = _simulation.Random.Next(),
             Log = log,

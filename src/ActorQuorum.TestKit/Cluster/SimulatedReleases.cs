@@ -27,7 +27,7 @@ internal static class SimulatedReleases
 
     /// <summary>Refuses a log or a snapshot that is too new for <paramref name="release"/>, as its recovery would.</summary>
     /// <exception cref="NewerFormatException">One of them is too new. The storage is closed.</exception>
-    public static void CloseIfNewer(NodeStorage storage, CommandSet release)
+    public static void CloseIfNewer(LiveStorage storage, CommandSet release)
     {
         var levels = storage.Durable.Entries.Where(entry => entry.Kind == EntryKind.FeatureLevel);
         var canReadSnapshot = storage.Snapshots?.Newest?.References is null || release.SupportedLevel >= FeatureLevel.ValueFiles;

@@ -2,7 +2,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -14,7 +14,7 @@ public sealed class SimulatedRequest
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly SimulatedNode _node;
-    private readonly NodeActors? _receiver;
+    private readonly RaftActors? _receiver;
     private CommandResult? _result;
 
     private readonly long _minRevision;

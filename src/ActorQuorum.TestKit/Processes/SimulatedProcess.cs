@@ -44,7 +44,7 @@ internal sealed class SimulatedProcess
     private (ActorPath? Actor, TimeSpan Until) _stall;
 
     /// <summary>Starts a process without an actor system.</summary>
-    public SimulatedProcess(Simulation simulation, NodeClock clock)
+    public SimulatedProcess(Simulation simulation, DriftingClock clock)
     {
         (_simulation, Clock, System) = (simulation, clock, null!);
         clock.Process = this;
@@ -52,7 +52,7 @@ internal sealed class SimulatedProcess
 
     /// <summary>Starts a process with an empty actor system.</summary>
     public SimulatedProcess(
-        Simulation simulation, long node, NodeClock clock, Func<TimeSpan>? maxTurnDelay = null,
+        Simulation simulation, long node, DriftingClock clock, Func<TimeSpan>? maxTurnDelay = null,
         string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
     {
         (_simulation, _node, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
@@ -78,10 +78,10 @@ internal sealed class SimulatedProcess
 
     public ActorSystem System { get; }
 
-    public NodeClock Clock { get; }
+    public DriftingClock Clock { get; }
 
     /// <summary>Stops the node's actors when one of them fails.</summary>
-    public NodeLifetime Lifetime { get; } = new();
+    public ActorLifetime Lifetime { get; } = new();
 
     /// <summary>Called after each step of this process. The invariants are checked here.</summary>
     public Action? Stepped { get; set; }
@@ -109,7 +109,7 @@ internal sealed class SimulatedProcess
     private static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
-    public NodeContext CreateContext(int turnLimit, Func<string, DiskLatency> latency) =>
+    public ActorHost CreateContext(int turnLimit, Func<string, DiskLatency> latency) =>
         new(System, Clock, Lifetime, name => new SimulatedDiskThread(this, () => latency(name)))
         {
             LimitTurn = waiting =>

@@ -3,7 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Programs;
@@ -57,7 +57,7 @@ internal sealed class KeyedWriter(SimulatedCluster cluster, SplitMix64 random) :
         if (_isStopped || !node.IsRunning || node.Level < FeatureLevel.KeyedRepeats) return;
         var value = random.Below(Attempts) == 0 ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StoredText.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
-        var knownUntil = write.BeganAt + (node.Actors!.Setup.Options.Limits.IdempotencyKeyTime * CertainShare);
+        var knownUntil = write.BeganAt + (node.Actors!.Replica.Options.Limits.IdempotencyKeyTime * CertainShare);
 
         // A repeated write gets its first answer, which is not fresh.
         var request = cluster.Send(node, RequestKind.Command, Consistency.Serializable, command);

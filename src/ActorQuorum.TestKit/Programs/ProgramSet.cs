@@ -40,9 +40,9 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// <param name="main">The program's work.</param>
     /// <param name="actors">Returns an additional setup for the program's actor system; null for a program without one.</param>
     public void Start(
-        string name, Func<SimulatedProgram, SimulatedGateway, Task> main, Func<SimulatedGateway, NodeClock, Setup>? actors = null)
+        string name, Func<SimulatedProgram, SimulatedGateway, Task> main, Func<SimulatedGateway, DriftingClock, Setup>? actors = null)
     {
-        var clock = new NodeClock(cluster.Simulation);
+        var clock = new DriftingClock(cluster.Simulation);
         var gateway = new SimulatedGateway(this, clock);
         var process = actors is null
             ? new SimulatedProcess(cluster.Simulation, clock)

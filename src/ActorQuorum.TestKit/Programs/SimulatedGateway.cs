@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// <param name="programs">The programs of the run.</param>
 /// <param name="clock">The clock of the program's process.</param>
 /// <param name="embeddedNode">The node in the program's process, or null. The program then uses no other node.</param>
-internal sealed class SimulatedGateway(ProgramSet programs, NodeClock clock, SimulatedNode? embeddedNode = null) : IStoreGateway
+internal sealed class SimulatedGateway(ProgramSet programs, DriftingClock clock, SimulatedNode? embeddedNode = null) : IStoreGateway
 {
     private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromMilliseconds(800);

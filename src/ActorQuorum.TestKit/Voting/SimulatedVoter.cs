@@ -24,7 +24,7 @@ internal sealed class SimulatedVoter
     private readonly VotingNetwork _network;
     private readonly Action<SimulatedVoter> _stepped;
     private readonly Action<SimulatedVoter> _stopped;
-    private NodeClock _clock;
+    private DriftingClock _clock;
     private SimulatedProcess? _process;
     private EpochFile? _epochs;
     private long _startedAt;
@@ -101,7 +101,7 @@ internal sealed class SimulatedVoter
         var process = _process = new(_simulation, Number, _clock, () => MaxTurnDelay);
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);
         var endpoint = new VotingEndpoint(Number, self, ClusterId, process, _network);
-        var discovery = new NodeDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
+        var discovery = new PeerDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
         var actors = Actors = endpoint.Actors = VotingActors.Start(CreateContext(process), new()
         {
             Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
@@ -143,7 +143,7 @@ internal sealed class SimulatedVoter
     /// Creates a context that also checks the invariants before each batch of messages, because one step can handle several
     /// batches.
     /// </summary>
-    private NodeContext CreateContext(SimulatedProcess process)
+    private ActorHost CreateContext(SimulatedProcess process)
     {
         var context = process.CreateContext(TurnMessages, _ => DiskLatency);
         var limitTurn = context.LimitTurn!;

@@ -10,10 +10,10 @@ namespace ActorQuorum.Voting.Actors;
 /// Writes the epochs that this node accepts to disk, one at a time. If several epochs arrive while a write is in progress, only the
 /// newest is written next, because it supersedes the others.
 /// </summary>
-internal sealed class EpochActor(NodeContext context, IEpochStore epochs, IDiskThread disk, int turnLimit)
+internal sealed class EpochActor(ActorHost context, IEpochStore epochs, IDiskThread disk, int turnLimit)
     : TurnActor(context, turnLimit)
 {
-    private readonly NodeContext _context = context;
+    private readonly ActorHost _context = context;
     private PersistEpoch? _pendingWrite;
     private bool _isDiskBusy;
     private Action? _onStopped;

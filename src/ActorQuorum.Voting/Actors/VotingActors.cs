@@ -2,7 +2,7 @@ using ActorQuorum.Actors;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting;
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.Voting.Discovery;
 using ActorQuorum.Voting.Epochs;
 using Akka.Actor;
@@ -13,10 +13,10 @@ namespace ActorQuorum.Voting.Actors;
 /// <summary>The four actors of a node in the constant election, used both in production and in the simulator.</summary>
 internal sealed class VotingActors
 {
-    private readonly NodeContext _context;
+    private readonly ActorHost _context;
     private readonly ITimer _timer;
 
-    private VotingActors(NodeContext context, VotingView view, ITimer timer)
+    private VotingActors(ActorHost context, VotingView view, ITimer timer)
     {
         _context = context;
         _timer = timer;
@@ -34,7 +34,7 @@ internal sealed class VotingActors
     public IActorRef Election => _context.Election;
 
     /// <summary>Starts the actors. The caller starts the discovery and the connections afterwards.</summary>
-    public static VotingActors Start(NodeContext context, VotingSetup setup)
+    public static VotingActors Start(ActorHost context, VotingSetup setup)
     {
         var options = setup.Options.Validate();
         var core = new VotingCore(options, setup.Epochs.Current, context.Now);
@@ -78,7 +78,7 @@ internal sealed record VotingSetup
     public required IPeers Peers { get; init; }
 
     /// <summary>Finds other nodes by broadcast; null disables discovery.</summary>
-    public NodeDiscovery? Discovery { get; init; }
+    public PeerDiscovery? Discovery { get; init; }
 
     /// <summary>The initial interval between announcements.</summary>
     public TimeSpan FirstPause { get; init; } = TimeSpan.FromMilliseconds(100);

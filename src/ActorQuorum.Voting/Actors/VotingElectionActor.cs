@@ -13,10 +13,10 @@ namespace ActorQuorum.Voting.Actors;
 /// Passes inputs to the core of the constant election, and carries out its effects once per turn. Connection events go directly to this
 /// actor, because the core must learn of a peer before it handles that peer's first message.
 /// </summary>
-internal sealed class VotingElectionActor(NodeContext context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
+internal sealed class VotingElectionActor(ActorHost context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
     : TurnActor(context, turnLimit)
 {
-    private readonly NodeContext _context = context;
+    private readonly ActorHost _context = context;
     private ElectionSnapshot _snapshot = ElectionSnapshot.Capture(core, default);
 
     protected override void Handle(object message)

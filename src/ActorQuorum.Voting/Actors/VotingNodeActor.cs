@@ -8,11 +8,11 @@ namespace ActorQuorum.Voting.Actors;
 
 /// <summary>Discovers other nodes by broadcast, and stops this node when it leaves the election.</summary>
 internal sealed class VotingNodeActor(
-    NodeContext context, VotingView view, NodeDiscovery? discovery, AnnouncementSchedule schedule,
+    ActorHost context, VotingView view, PeerDiscovery? discovery, AnnouncementSchedule schedule,
     Action<VotingStop> stopped, int turnLimit)
     : TurnActor(context, turnLimit)
 {
-    private readonly NodeContext _context = context;
+    private readonly ActorHost _context = context;
 
     protected override void Handle(object message)
     {

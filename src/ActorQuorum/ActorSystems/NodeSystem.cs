@@ -31,8 +31,8 @@ internal static class NodeSystem
     /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>
     public static ActorSystem Create(NodeSystemOptions options)
     {
-        var settings = NodeSystemSettings.Create(options);
-        NodeSystemSettings.Check(settings, options.Limits);
+        var settings = AkkaSettings.Create(options);
+        AkkaSettings.Check(settings, options.Limits);
 
         var log = options.Loggers;
         var loops = new EventLoops(cause => Log(log, cause));
@@ -55,7 +55,7 @@ internal static class NodeSystem
             if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError)
                 throw new IOException(bindError.Message, socket);
             var reason = Innermost(cause).Message.TrimEnd('.');
-            throw NodeSystemSettings.CreateError($"the node's actor system cannot start: {reason}.", cause);
+            throw AkkaSettings.CreateError($"the node's actor system cannot start: {reason}.", cause);
         }
     }
 

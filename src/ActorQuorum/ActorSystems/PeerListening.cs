@@ -39,7 +39,7 @@ internal static class PeerListening
     {
         try
         {
-            var settings = NodeSystemSettings.Create(options);
+            var settings = AkkaSettings.Create(options);
             return settings.GetStringList("akka.remote.enabled-transports", []).Contains(Section) ? new(settings.GetConfig(Section)) : null;
         }
 #pragma warning disable CA1031 // Akka's reader throws many types of exceptions.

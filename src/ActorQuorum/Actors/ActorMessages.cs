@@ -2,9 +2,9 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Actors;
 
@@ -75,7 +75,7 @@ internal sealed record SnapshotNeeded(long Index);
 /// <summary>The commands in the log that refuse an earlier entry, and that the state machine has not reached yet.</summary>
 internal sealed record GiveUpsChanged(ImmutableArray<LoggedGiveUp> Logged);
 
-// To the SnapshotActor.
+// To the UpkeepActor.
 
 internal sealed record TakeSnapshot(IStateCapture Capture, SnapshotMetadata Metadata);
 
@@ -102,7 +102,7 @@ internal sealed record CancelExport(ExportRequest Request);
 /// <summary>A caller has finished reading a snapshot, or stopped early.</summary>
 internal sealed record ExportEnded(SnapshotExport Export);
 
-internal sealed record SnapshotDiskDone
+internal sealed record UpkeepDiskDone
 {
-    public static SnapshotDiskDone Instance { get; } = new();
+    public static UpkeepDiskDone Instance { get; } = new();
 }

@@ -16,7 +16,7 @@ internal enum ClockMessage
 /// Sends ticks to the ElectionActor and the NodeActor, and to the other actors while they are busy. A pending tick is not repeated, and is
 /// queued behind earlier messages. A node that was paused therefore handles the leader's messages before it checks its election timeout.
 /// </summary>
-internal sealed class ClockActor(NodeContext context) : TurnActor(context, int.MaxValue)
+internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.MaxValue)
 {
     /// <summary>Clock ticks per heartbeat interval. More would make election deadlines more precise, but wake an idle node more.</summary>
     public const int TicksPerHeartbeat = 2;
@@ -27,7 +27,7 @@ internal sealed class ClockActor(NodeContext context) : TurnActor(context, int.M
     /// </summary>
     private const int TicksPerNodeTick = 2;
 
-    private readonly NodeContext _context = context;
+    private readonly ActorHost _context = context;
     private int _timerEvents;
     private bool _isElectionTickPending;
     private bool _isNodeTickPending;
@@ -64,10 +64,10 @@ internal sealed class ClockActor(NodeContext context) : TurnActor(context, int.M
             _context.Storage.Tell(NodeTick.Instance);
         }
 
-        if (_context.AreSnapshotsBusy || _context.Now >= _context.SnapshotsDueAt)
+        if (_context.IsUpkeepBusy || _context.Now >= _context.UpkeepDueAt)
         {
-            _context.AreSnapshotsBusy = false;
-            _context.Snapshots.Tell(NodeTick.Instance);
+            _context.IsUpkeepBusy = false;
+            _context.Upkeep.Tell(NodeTick.Instance);
         }
     }
 }

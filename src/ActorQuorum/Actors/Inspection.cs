@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
@@ -9,10 +9,10 @@ namespace ActorQuorum.Actors;
 /// Collects debug information. The object is passed from actor to actor: each adds its own state, and the last one reports the
 /// result. This needs no shared state and costs nothing until an inspection is requested.
 /// </summary>
-internal sealed class Inspection(NodeContext context, NodeSetup node, Action<NodeInspection> answer)
+internal sealed class Inspection(ActorHost context, Replica node, Action<DebugReport> answer)
 {
     private readonly List<QueueLength> _queues = [];
-    private NodeInspection? _result;
+    private DebugReport? _result;
 
     /// <summary>Records the mailbox sizes first, so that they do not include the inspection's own messages.</summary>
     public void Begin()

@@ -9,12 +9,12 @@ namespace ActorQuorum.Actors;
 /// </summary>
 internal abstract class TurnActor : ActorBase
 {
-    private readonly NodeContext _context;
+    private readonly ActorHost _context;
     private readonly ActorCell _cell;
     private readonly int _limit;
     private int _remainingInTurn;
 
-    protected TurnActor(NodeContext context, int turnLimit)
+    protected TurnActor(ActorHost context, int turnLimit)
     {
         _context = context;
         _limit = turnLimit;

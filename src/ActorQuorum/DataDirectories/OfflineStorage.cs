@@ -10,7 +10,7 @@ namespace ActorQuorum.DataDirectories;
 
 /// <summary>
 /// The snapshot and the log of a stopped node. Large values and most commands stay in their files until they are copied. Unlike
-/// <see cref="NodeStorage"/>, it writes no value files, because the operator may only want to look.
+/// <see cref="LiveStorage"/>, it writes no value files, because the operator may only want to look.
 /// </summary>
 internal sealed class OfflineStorage : IDisposable
 {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Duties;
@@ -14,14 +14,14 @@ internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)>
 /// <param name="node">The node.</param>
 /// <param name="now">Returns the monotonic time.</param>
 /// <param name="tell">Sends a message to the actor that handles its type.</param>
-internal sealed class DutyContext(NodeSetup node, Func<TimeSpan> now, Action<object> tell)
+internal sealed class DutyContext(Replica node, Func<TimeSpan> now, Action<object> tell)
 {
     /// <summary>The continuations of commands and waits. Their ids are negative, so that they differ from those of clients.</summary>
     private readonly Dictionary<long, Action<bool>> _continuations = [];
     private long _lastId;
     private bool _isCaughtUp;
 
-    public NodeSetup Node => node;
+    public Replica Node => node;
 
     public TimeSpan Now => now();
 

@@ -32,7 +32,7 @@ internal static class FollowerProbeLogger
         {
             var isFollower = state is IReadOnlyList<KeyValuePair<string, object?>> fields && fields.Any(field =>
                 field is { Key: "HealthCheckDescription", Value: string text }
-                && text.StartsWith(NodeHealth.FollowerPrefix, StringComparison.Ordinal));
+                && text.StartsWith(ReadyCheck.FollowerPrefix, StringComparison.Ordinal));
             _inner.Log(isFollower ? LogLevel.Debug : logLevel, eventId, state, exception, formatter);
         }
     }

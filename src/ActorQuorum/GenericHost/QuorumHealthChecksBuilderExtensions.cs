@@ -17,7 +17,7 @@ public static class QuorumHealthChecksBuilderExtensions
     public static IHealthChecksBuilder AddActorQuorum(
         this IHealthChecksBuilder builder, string name = "actorquorum", HealthStatus? failureStatus = null,
         IEnumerable<string>? tags = null) =>
-        builder.AddCheck<NodeHealth>(name, failureStatus, tags ?? ["ready"]);
+        builder.AddCheck<ReadyCheck>(name, failureStatus, tags ?? ["ready"]);
 
     /// <summary>Adds a check that is healthy only on the leader, for example to make a load balancer route requests to it.</summary>
     /// <remarks>The check fails on all other nodes, so map it to a separate endpoint (docs/dotnet/embed.md).</remarks>

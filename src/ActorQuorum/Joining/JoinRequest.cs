@@ -39,7 +39,7 @@ internal static class JoinRequest
         MemberListResponse answer;
         try
         {
-            previousJoin = NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options);
+            previousJoin = OwnIdentity.FindPreviousJoin(new LocalFileSystem(), options);
             stored = refusesFounder && previousJoin is null ? null : StoredIdentity.Find(options);
             answer = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
             if (stored is not null && answer.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))

@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Node;
 
@@ -13,7 +13,7 @@ internal static class ClientAddressReport
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Tries until the log has the address, or the node ends.</summary>
-    public static async Task RunAsync(IMembershipNode node, NodeOptions options, Func<NodeView> getView, Task ended)
+    public static async Task RunAsync(IMembershipNode node, NodeOptions options, Func<ReplicaView> getView, Task ended)
     {
         var address = options.Members.Single(member => member.Name == options.Name).ClientAddress;
         while (await Task.WhenAny(ended, Task.Delay(s_interval)).ConfigureAwait(false) != ended)

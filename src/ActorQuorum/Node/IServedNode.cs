@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Watches;
@@ -19,7 +19,7 @@ internal interface IServedNode : IWatchSource
     /// <summary>Whether the node has restarted, and has not yet reapplied all changes to users and roles in its log.</summary>
     bool IsReplayingAuth { get; }
 
-    /// <inheritdoc cref="NodeView.Starting"/>
+    /// <inheritdoc cref="ReplicaView.Starting"/>
     string? Starting { get; }
 
     /// <summary>The watches on the node's store. They end when the node stops or restarts with different data.</summary>
@@ -49,7 +49,7 @@ internal interface IServedNode : IWatchSource
 
     /// <summary>Collects the internal state of the node's actors, one after another, so at slightly different times.</summary>
     /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>
-    Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default);
+    Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Asks all reachable members for their status, even without a leader, and waits briefly for their replies.</summary>
     /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>

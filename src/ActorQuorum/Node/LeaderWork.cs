@@ -1,4 +1,4 @@
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Node;

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Node;
 
@@ -12,7 +12,7 @@ namespace ActorQuorum.Node;
 internal sealed record GivenUp(IReadOnlyList<LostKey> Keys, long RefusedIndex, bool HasMore);
 
 /// <summary>Lists and gives up the values that a running node has lost (docs/operate/recovery.md, "Give up lost values").</summary>
-internal sealed class LostKeys(QuorumNode node, NodeSetup setup, TimeProvider time)
+internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>
     public long OldestRevision => Math.Max(1, setup.View.State.View.Compacted);

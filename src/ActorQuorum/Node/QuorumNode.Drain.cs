@@ -13,7 +13,7 @@ public sealed partial class QuorumNode
     {
         get
         {
-            var (status, peers) = (Status, _instance.Actors.Setup.Peers);
+            var (status, peers) = (Status, _instance.Actors.Replica.Peers);
             var voters = status.Members.Where(member => !member.IsLearner).ToList();
             return 2 * voters.Count(voter => voter.Id == status.Self.Id || peers.GetConnectionStatus(voter.Id).IsConnected) > voters.Count
                 || (status.Leader != status.Self.Id && peers.GetConnectionStatus(status.Leader).IsConnected);

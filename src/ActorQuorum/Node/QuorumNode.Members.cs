@@ -3,8 +3,8 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum;
 

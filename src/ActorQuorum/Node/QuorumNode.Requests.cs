@@ -4,7 +4,7 @@ using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum;
 

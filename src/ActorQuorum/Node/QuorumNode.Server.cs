@@ -1,8 +1,8 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Watches;
@@ -12,9 +12,9 @@ namespace ActorQuorum;
 /// <content>Capabilities used only by the client-facing server.</content>
 public sealed partial class QuorumNode : IServedNode
 {
-    internal NodeProblems Problems => _instance.Actors.View.Problems;
+    internal ProblemBoard Problems => _instance.Actors.View.Problems;
 
-    internal LostKeys LostKeys => new(this, _instance.Actors.Setup, _services.Time);
+    internal LostKeys LostKeys => new(this, _instance.Actors.Replica, _services.Time);
 
     AuthState IServedNode.Auth => _instance.Auth;
 
@@ -34,7 +34,7 @@ public sealed partial class QuorumNode : IServedNode
 
     WatchHub IServedNode.Watches => _instance.Watches;
 
-    Examination IServedNode.Examine() => NodeExamination.Take(_instance.Actors.Setup, _services.Files);
+    Examination IServedNode.Examine() => SelfExamination.Take(_instance.Actors.Replica, _services.Files);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
 }

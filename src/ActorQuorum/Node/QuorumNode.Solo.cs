@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Requests;
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Processors;
 using Microsoft.Extensions.Logging;
 

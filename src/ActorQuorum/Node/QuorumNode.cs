@@ -7,11 +7,11 @@ using ActorQuorum.Duties.Members;
 using ActorQuorum.Joining;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Processors;
 using Microsoft.Extensions.Logging;
 
@@ -21,7 +21,7 @@ namespace ActorQuorum;
 /// <remarks>If the node leaves its cluster or is reset, it restarts internally. This object remains valid.</remarks>
 public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposable
 {
-    private readonly NodeServices _services;
+    private readonly LastingServices _services;
     private readonly NodeOptions _options;
     private readonly Admission _admission;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -29,11 +29,11 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     /// <summary>Completes when the node begins to stop permanently, as opposed to restarting.</summary>
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopGate = new();
-    private NodeInstruments? _instruments;
+    private RaftInstruments? _instruments;
     private Task? _stopping;
-    private volatile NodeInstance _instance = null!;
+    private volatile RaftInstance _instance = null!;
 
-    private QuorumNode(NodeServices services)
+    private QuorumNode(LastingServices services)
     {
         _services = services with { Origin = this };
         _options = services.Options;
@@ -88,7 +88,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
             options = options with { Warnings = [.. options.Warnings, nearby] };
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
-        var services = new NodeServices(options, loggers, builder, roles) { Opening = opening };
+        var services = new LastingServices(options, loggers, builder, roles) { Opening = opening };
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
         if (builder.Machine is var (time, files, _)) services = services with { Time = time, Files = files };
         var node = new QuorumNode(services);
@@ -108,12 +108,12 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
         return node;
     }
 
-    Task<NodeInspection> IServedNode.InspectAsync(CancellationToken cancellationToken) => InspectAsync(cancellationToken);
+    Task<DebugReport> IServedNode.InspectAsync(CancellationToken cancellationToken) => InspectAsync(cancellationToken);
 
     Task<ClusterSurvey> IServedNode.SurveyAsync(CancellationToken cancellationToken) => _instance.SurveyAsync(cancellationToken);
 
     /// <inheritdoc cref="IServedNode.InspectAsync"/>
-    internal Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => _instance.InspectAsync(cancellationToken);
+    internal Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => _instance.InspectAsync(cancellationToken);
 
     /// <summary>Hands leadership over to the most up-to-date follower, if one can catch up in time.</summary>
     /// <remarks>
@@ -197,7 +197,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
         using var reports = _services.Time.CreateTimer(
             _ => _services.Logger.LogInformation("{Progress}", _services.Opening.Describe().TrimEnd('.')), null,
             StartProgress.LogPeriod, StartProgress.LogPeriod);
-        var instance = await NodeInstance.StartAsync(
+        var instance = await RaftInstance.StartAsync(
             _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
             () => _ = Task.Run(ReloadAsync, CancellationToken.None), isRestart: _instance is not null, cancellationToken)
             .ConfigureAwait(false);
@@ -210,7 +210,7 @@ public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposa
     }
 
     /// <summary>Stops the node and faults <see cref="Completion"/> if the instance fails.</summary>
-    private async Task WatchAsync(NodeInstance instance)
+    private async Task WatchAsync(RaftInstance instance)
     {
         try
         {

@@ -5,7 +5,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 
@@ -69,7 +69,7 @@ internal static class StoreWatch
         // Changes cannot be dropped, so cap the reservation at a size that the budget can grant.
         var takenBytes = sizeBytes > MemoryBudget.SmallBytes ? Math.Min(sizeBytes, hub.Memory.LimitBytes / 4) : 0;
         while (takenBytes > 0 && !hub.Memory.TryTakeRequest(takenBytes))
-            await Task.Delay(s_memoryRetryDelay, NodeTime.Instance, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(s_memoryRetryDelay, ThreadedTime.Instance, cancellationToken).ConfigureAwait(false);
         try
         {
             return await hub.Reader.RunAsync((changes, watch), Load, cancellationToken).ConfigureAwait(false);

@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Requests;
@@ -10,7 +10,7 @@ namespace ActorQuorum.Requests;
 /// </summary>
 /// <param name="view">The leader's state.</param>
 /// <param name="overshootBytes">How far the pending commands together can take the store beyond its quota.</param>
-internal sealed class PendingGrowth(NodeView view, long overshootBytes)
+internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
 {
     private static readonly Hold s_wait = new(
         QuorumError.Overloaded,

@@ -1,16 +1,16 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Requests;
 
 /// <summary>
 /// A node's unanswered requests. Each completes exactly once: with a result, with an error or by cancellation.
 /// </summary>
-internal sealed class PendingRequests(NodeSetup node)
+internal sealed class PendingRequests(Replica node)
 {
     private static readonly Hold s_windowFull = new(
         QuorumError.Overloaded, "overloaded: earlier large requests use the memory; retry, or send fewer at a time", CanWait: true);

@@ -6,7 +6,7 @@ using ActorQuorum.Platform.Threads;
 namespace ActorQuorum.Requests;
 
 /// <summary>A request for a fresh snapshot to export.</summary>
-/// <param name="ready">Called by the SnapshotActor with the snapshot. The receiver must dispose the snapshot.</param>
+/// <param name="ready">Called by the UpkeepActor with the snapshot. The receiver must dispose the snapshot.</param>
 /// <param name="failed">Receives the reason if there is no snapshot.</param>
 internal sealed class ExportRequest(Action<SnapshotExport> ready, Action<QuorumError, string> failed)
 {

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Stored;
 using Google.Protobuf;
 

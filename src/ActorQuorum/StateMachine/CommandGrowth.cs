@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;

@@ -1,6 +1,6 @@
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;

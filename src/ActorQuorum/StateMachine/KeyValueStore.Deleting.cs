@@ -1,5 +1,5 @@
 using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine;
 

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.StateMachine.Requests;
 
 namespace ActorQuorum.StateMachine;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine;

@@ -6,8 +6,8 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.StateMachine.Writes;
 

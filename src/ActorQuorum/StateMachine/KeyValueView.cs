@@ -5,7 +5,7 @@ using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
 using ActorQuorum.StateMachine.Writes;
 using Google.Protobuf;

@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Nodes;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.NodeState;
-using ActorQuorum.Roles;
+using ActorQuorum.Replicas;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
@@ -15,7 +15,7 @@ internal sealed class SimulatedSingletonNode(SimulatedNode node, QuorumStore sto
 {
     private static readonly TimeSpan s_handOverInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly NodeActors _actors = node.Actors!;
+    private readonly RaftActors _actors = node.Actors!;
 
     public QuorumStore Store => store;
 
@@ -28,9 +28,9 @@ internal sealed class SimulatedSingletonNode(SimulatedNode node, QuorumStore sto
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken) =>
         new LeaderWork(work, () => SuccessorWorkDelay, time).RunAsync(ReadRolesAsync, cancellationToken);
 
-    public async Task<NodeInspection> InspectAsync(CancellationToken cancellationToken)
+    public async Task<DebugReport> InspectAsync(CancellationToken cancellationToken)
     {
-        var answer = new TaskCompletionSource<NodeInspection>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var answer = new TaskCompletionSource<DebugReport>(TaskCreationOptions.RunContinuationsAsynchronously);
         _actors.Inspect(inspection => answer.TrySetResult(inspection));
         using (cancellationToken.Register(() => answer.TrySetCanceled(cancellationToken))) return await answer.Task;
     }

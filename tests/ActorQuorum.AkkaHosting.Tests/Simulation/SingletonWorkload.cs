@@ -50,7 +50,7 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
 
     private SimulatedProgram StartProgram(SimulatedNode node)
     {
-        var clock = new NodeClock(_cluster.Simulation);
+        var clock = new DriftingClock(_cluster.Simulation);
         var store = new QuorumStore(new SimulatedGateway(programs, clock, node));
         var setup = new QuorumSetup(store) { SingletonNode = new SimulatedSingletonNode(node, store, clock) };
         var process = new SimulatedProcess(_cluster.Simulation, node.Number, clock, () => node.MaxTurnDelay, extraSetup: setup)

@@ -205,7 +205,7 @@ public sealed class ClusterObserverTests
         ]);
         overview.LedMs.ShouldBe(1000);
 
-        static Func<NodeSummary, NodeSummary> With(params ImmutableArray<ElectionRecord> elections) =>
+        static Func<PeerSummary, PeerSummary> With(params ImmutableArray<ElectionRecord> elections) =>
             summary => summary with { Elections = elections };
     }
 
@@ -222,7 +222,7 @@ public sealed class ClusterObserverTests
 
     private SurveyedMember Up(int number) => Up(number, summary => summary);
 
-    private SurveyedMember Up(int number, Func<NodeSummary, NodeSummary> change)
+    private SurveyedMember Up(int number, Func<PeerSummary, PeerSummary> change)
     {
         var counts = ImmutableArray.Create(new long[DurationBuckets.Seconds.Length + 1]);
         return new(CreateInfo(number), IsConnected: true, change(new()

@@ -68,13 +68,13 @@ public sealed class HistoryTests
         history.ReadAfter(-1).ShouldBeEmpty();
     }
 
-    private NodeSummary Member(long requests = 0, long writes = 0) => new()
+    private PeerSummary Member(long requests = 0, long writes = 0) => new()
     {
         Version = "1", Uptime = _now, Requests = requests,
         WriteDurations = [.. DurationBuckets.Seconds.Select(bound => bound == 0.001 ? writes : 0), 0],
     };
 
-    private HistorySample? Sample(params NodeSummary?[] summaries)
+    private HistorySample? Sample(params PeerSummary?[] summaries)
     {
         ImmutableArray<SurveyedMember> members =
             [.. summaries.Select((summary, i) => new SurveyedMember(new(new((ulong)i + 1), "", "", ""), IsConnected: true, summary))];

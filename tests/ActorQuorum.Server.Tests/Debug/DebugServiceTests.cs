@@ -1,4 +1,4 @@
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Server.Debug.Wire;
 
 namespace ActorQuorum.Server.Tests.Debug;
@@ -71,9 +71,9 @@ public sealed class DebugServiceTests
 
         public MemberId Follower { get; init; } = new(0xB2);
 
-        public override Task<NodeInspection> InspectAsync(CancellationToken cancellationToken = default) => Failure is { } failure
+        public override Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => Failure is { } failure
             ? throw failure
-            : Task.FromResult(new NodeInspection
+            : Task.FromResult(new DebugReport
             {
                 Status = Status,
                 Vote = Vote,

@@ -5,7 +5,7 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;

@@ -1,6 +1,6 @@
 using System.Text.Json.Nodes;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Http;

@@ -63,7 +63,7 @@ public sealed class NodeSystemTests
                 {
                     threads.Enqueue(Thread.CurrentThread);
                     sender.Tell(message);
-                }, NodeSystemSettings.GetDispatcher(actor)).Ask<string>("hello").InTime();
+                }, AkkaSettings.GetDispatcher(actor)).Ask<string>("hello").InTime();
             }
         }
 
@@ -78,7 +78,7 @@ public sealed class NodeSystemTests
     public void The_send_queue_has_room_for_a_full_append_window_and_for_a_frame(int window, int frameMiB)
     {
         var limits = new LimitOptions { AppendWindow = window, FrameSizeBytes = frameMiB << 20 };
-        var settings = NodeSystemSettings.Create(
+        var settings = AkkaSettings.Create(
             new() { Address = new("127.0.0.1", 7101), Limits = limits, Loggers = new RecordingLoggers() });
         var capacityBytes = settings.GetByteSize("akka.remote.socket.send-queue")!.Value;
         capacityBytes.ShouldBeGreaterThan((long)window * (limits.AppendSizeBytes + limits.RequestSizeBytes));

@@ -22,12 +22,12 @@ internal sealed class ActorRig
             _process.System, clock ?? _process.Clock, _process.Lifetime,
             _ => disk ?? new SimulatedDiskThread(_process, () => DiskLatency.Fast));
         (Context.Node, Context.Election) = (StartRecorder("node", Node), StartRecorder("election", Election));
-        (Context.Storage, Context.Snapshots) = (StartRecorder("storage", Storage), StartRecorder("snapshots", Snapshots));
+        (Context.Storage, Context.Upkeep) = (StartRecorder("storage", Storage), StartRecorder("snapshots", Snapshots));
         Context.Clock = StartRecorder("clock", Clock);
     }
 
     /// <summary>References to the five recording actors. A test replaces one of them with the actor under test.</summary>
-    public NodeContext Context { get; }
+    public ActorHost Context { get; }
 
     public List<object> Node { get; } = [];
 

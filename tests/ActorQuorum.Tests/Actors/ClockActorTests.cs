@@ -41,7 +41,7 @@ public sealed class ClockActorTests
     {
         for (var i = 0; i < 4; i++) Tell(ClockMessage.TimerFired);
         (_rig.Storage.Count, _rig.Snapshots.Count).ShouldBe((0, 0));
-        _rig.Context.IsStorageBusy = _rig.Context.AreSnapshotsBusy = true;
+        _rig.Context.IsStorageBusy = _rig.Context.IsUpkeepBusy = true;
         for (var i = 0; i < 4; i++) Tell(ClockMessage.TimerFired);
         (_rig.Storage.Count, _rig.Snapshots.Count).ShouldBe((1, 1));
     }

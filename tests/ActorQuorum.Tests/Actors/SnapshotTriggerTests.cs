@@ -3,9 +3,9 @@ using ActorQuorum.Actors.Storage;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Replicas;
+using ActorQuorum.Tests.Replicas;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
 namespace ActorQuorum.Tests.Actors;
@@ -13,7 +13,7 @@ namespace ActorQuorum.Tests.Actors;
 public sealed class SnapshotTriggerTests
 {
     private readonly ActorRig _rig = new();
-    private readonly NodeSetup _node = TestSetup.Create(new RecordedPeers(), snapshots: new SnapshotFiles(new MemoryFiles(), "s", 1));
+    private readonly Replica _node = TestReplica.Create(new RecordedPeers(), snapshots: new SnapshotFiles(new MemoryFiles(), "s", 1));
     private readonly SnapshotTrigger _trigger;
     private long _index;
 
@@ -48,7 +48,7 @@ public sealed class SnapshotTriggerTests
     [InlineData(false, 100, 10)]
     public void A_snapshot_waits_for_the_end_of_a_replay_unless_the_disk_is_nearly_full(bool hasRoom, long lastIndex, long expected)
     {
-        var node = TestSetup.CreateRestarted(new RecordedPeers(), 100, TestSetup.Options with { Snapshot = new() { Entries = 10 } });
+        var node = TestReplica.CreateRestarted(new RecordedPeers(), 100, TestReplica.Options with { Snapshot = new() { Entries = 10 } });
         node.View.DiskSpace = hasRoom ? DiskSpace.Enough : DiskSpace.Low;
         node.View.State = node.View.State with { SizeBytes = 1 << 20 };
         node.View.Core = node.View.Core with { LastIndex = lastIndex };

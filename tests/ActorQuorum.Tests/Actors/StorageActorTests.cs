@@ -7,11 +7,11 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Duties;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Tests.Durability;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Tests.Replicas;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Akka.Actor;
 
@@ -22,13 +22,13 @@ public sealed class StorageActorTests
     private readonly BusyClock _clock = new();
     private readonly ActorRig _rig;
     private readonly KeyValueStore _store = new();
-    private readonly NodeSetup _node;
-    private readonly NodeTally _tally;
+    private readonly Replica _node;
+    private readonly ActorTally _tally;
 
     public StorageActorTests()
     {
         _rig = new(_clock);
-        _node = TestSetup.Create(new RecordedPeers(), TestSetup.Options with { Limits = new() { ApplyWindow = 200 } }, _store);
+        _node = TestReplica.Create(new RecordedPeers(), TestReplica.Options with { Limits = new() { ApplyWindow = 200 } }, _store);
         _tally = _node.Tally;
         _rig.Context.Storage = _rig.Context.Start("storage", () => new StorageActor(_rig.Context, _node));
     }
@@ -221,7 +221,7 @@ public sealed class StorageActorTests
     }
 
     /// <summary>Records the applied index each time a read is answered.</summary>
-    private sealed class ReadingNode(NodeView view, List<long> appliedIndexes) : UntypedActor
+    private sealed class ReadingNode(ReplicaView view, List<long> appliedIndexes) : UntypedActor
     {
         protected override void OnReceive(object message)
         {
@@ -230,7 +230,7 @@ public sealed class StorageActorTests
     }
 
     /// <summary>Records, for each batch of answers, how many applied entries were still unanswered.</summary>
-    private sealed class AnsweringNode(NodeContext context, NodeTally tally, List<long> backlogs) : UntypedActor
+    private sealed class AnsweringNode(ActorHost context, ActorTally tally, List<long> backlogs) : UntypedActor
     {
         private long _sent;
 

@@ -61,7 +61,7 @@ public sealed class TurnActorTests
     private IActorRef Start(string name, List<int> messages, List<int> turns) =>
         _rig.Context.Start(name, () => new TestActor(_rig.Context, messages, turns));
 
-    private sealed class TestActor(NodeContext environment, List<int> messages, List<int> turns) : TurnActor(environment, Limit)
+    private sealed class TestActor(ActorHost environment, List<int> messages, List<int> turns) : TurnActor(environment, Limit)
     {
         private int _count;
 

@@ -82,7 +82,7 @@ public sealed class AkkaSectionTests : IDisposable
     public void A_setting_that_would_break_the_node_is_refused(string text, string problem) =>
         Should.Throw<ConfigurationException>(() => NodeSystem.Create(Options(Load(text)))).Message.ShouldContain(problem);
 
-    private static Config CreateSystemConfig(Config section) => NodeSystemSettings.Create(Options(section));
+    private static Config CreateSystemConfig(Config section) => AkkaSettings.Create(Options(section));
 
     private static NodeSystemOptions Options(Config section) =>
         new() { Address = HostAndPort.Parse("127.0.0.1:7101"), Akka = section, Loggers = NullLoggerFactory.Instance };

@@ -45,7 +45,7 @@ public sealed class JoinFileTests
         JoinFile.Read(disk, Home).ShouldBeNull();
         disk.CreateDirectory(Home);
         JoinFile.Read(disk, Home).ShouldBeNull();
-        NodeIdentity.FindPreviousJoin(disk, ClusterJoinTests.Options()).ShouldBeNull();
+        OwnIdentity.FindPreviousJoin(disk, ClusterJoinTests.Options()).ShouldBeNull();
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class JoinFileTests
             offlineStore.Reset(() => 0x333);
         }
 
-        NodeIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, "reset deletes the data, but not the membership in the cluster");
+        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, "reset deletes the data, but not the membership in the cluster");
         Start(disk, options);
     }
 
@@ -96,14 +96,14 @@ public sealed class JoinFileTests
 
         Start(disk, options with { Join = other });
 
-        NodeIdentity.FindPreviousJoin(disk, options).ShouldBeNull("a node without data can still join another cluster");
-        var identity = NodeIdentity.Find(disk, options);
+        OwnIdentity.FindPreviousJoin(disk, options).ShouldBeNull("a node without data can still join another cluster");
+        var identity = OwnIdentity.Find(disk, options);
         (identity.ClusterId, identity.Self.Id, identity.IsJoining).ShouldBe((0xC2UL, new MemberId(0xE5), true));
         Start(disk, options);
         Start(disk, options with { Join = s_join });
-        NodeIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
+        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
         Reset(disk, options);
-        NodeIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
+        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
     }
 
     [Fact]
@@ -123,9 +123,9 @@ public sealed class JoinFileTests
             storage.Log.Dispose();
         }
 
-        Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }))
+        Should.Throw<DataDirectoryException>(() => OwnIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }))
             .Message.ShouldContain("belongs to member");
-        NodeIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
+        OwnIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
         using var reopened = Open(disk, options);
         reopened.Log.Dispose();
         reopened.Durable.Entries.ShouldHaveSingleItem();
@@ -152,7 +152,7 @@ public sealed class JoinFileTests
                 OfflineNodeStore.Open(disk, options).Dispose();
                 var isKnown = disk.List(Home).Contains(JoinFile.Name);
                 Start(disk, isKnown ? options : options with { Join = s_join });
-                NodeIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, $"{steps} steps, {mode}");
+                OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, $"{steps} steps, {mode}");
             }
 
             if (!isDone) continue;
@@ -168,11 +168,11 @@ public sealed class JoinFileTests
         var options = ClusterJoinTests.Options();
         Start(disk, options with { Join = s_join });
 
-        var identity = NodeIdentity.Find(disk, options);
+        var identity = OwnIdentity.Find(disk, options);
 
         (identity.ClusterId, identity.Self.Id, identity.IsJoining).ShouldBe((0xC1UL, new MemberId(0xD4), true));
-        NodeIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
-        NodeIdentity.Find(disk, options with { Join = s_join }).Self.Id.ShouldBe(new MemberId(0xD4));
+        OwnIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
+        OwnIdentity.Find(disk, options with { Join = s_join }).Self.Id.ShouldBe(new MemberId(0xD4));
     }
 
     [Fact]
@@ -180,9 +180,9 @@ public sealed class JoinFileTests
     {
         var disk = new SimulatedDisk(1);
         var options = ClusterJoinTests.Options();
-        NodeIdentity.Find(disk, options with { Join = s_join });
-        NodeIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }).ClusterId.ShouldBe(0xC2UL);
-        NodeIdentity.Find(disk, options).ClusterId.ShouldBe(0xC2UL);
+        OwnIdentity.Find(disk, options with { Join = s_join });
+        OwnIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }).ClusterId.ShouldBe(0xC2UL);
+        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC2UL);
     }
 
     [Fact]
@@ -191,9 +191,9 @@ public sealed class JoinFileTests
         var options = ClusterJoinTests.Options();
         var other = new SimulatedDisk(2);
         Start(other, options with { Join = s_join });
-        Should.Throw<DataDirectoryException>(() => NodeIdentity.Find(other, options with { Join = s_join with { ClusterId = 0xC2 } }))
+        Should.Throw<DataDirectoryException>(() => OwnIdentity.Find(other, options with { Join = s_join with { ClusterId = 0xC2 } }))
             .Message.ShouldContain("belongs to member");
-        NodeIdentity.Find(other, options).ClusterId.ShouldBe(0xC1UL);
+        OwnIdentity.Find(other, options).ClusterId.ShouldBe(0xC1UL);
     }
 
     [Fact]
@@ -201,8 +201,8 @@ public sealed class JoinFileTests
     {
         var disk = new SimulatedDisk(1);
         var options = ClusterJoinTests.Options() with { Storage = StorageKind.Memory };
-        NodeIdentity.Find(disk, options with { Join = s_join }).IsJoining.ShouldBeTrue();
-        NodeIdentity.Find(disk, options).IsJoining.ShouldBeFalse();
+        OwnIdentity.Find(disk, options with { Join = s_join }).IsJoining.ShouldBeTrue();
+        OwnIdentity.Find(disk, options).IsJoining.ShouldBeFalse();
     }
 
     private static void Reset(SimulatedDisk disk, NodeOptions options)
@@ -225,12 +225,12 @@ public sealed class JoinFileTests
         }
     }
 
-    private static NodeStorage Open(SimulatedDisk disk, NodeOptions options) =>
-        NodeStorage.Open(disk, options, NodeIdentity.Find(disk, options), () => 7, new KeyValueStore());
+    private static LiveStorage Open(SimulatedDisk disk, NodeOptions options) =>
+        LiveStorage.Open(disk, options, OwnIdentity.Find(disk, options), () => 7, new KeyValueStore());
 
     private static void Start(SimulatedDisk disk, NodeOptions options)
     {
-        var identity = NodeIdentity.Find(disk, options);
+        var identity = OwnIdentity.Find(disk, options);
         DataDirectory
             .Open(disk, options.DataDirectory, identity.ClusterId, identity.Self.Id, identity.Self.Name, () => 7)
             .Dispose();

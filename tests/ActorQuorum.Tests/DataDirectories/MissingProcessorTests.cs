@@ -96,7 +96,7 @@ public sealed class MissingProcessorTests
         return storage.Durable.Entries[^1].Index;
     }
 
-    private NodeStorage Open(params string[] processors) => NodeStorage.Open(
+    private LiveStorage Open(params string[] processors) => LiveStorage.Open(
         _disk, s_options, s_identity, () => 0x111,
         new KeyValueStore(
             processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default)))));

@@ -47,7 +47,7 @@ public sealed class OfflineNodeStoreTests
                 .ShouldBe((0xA10EUL, 0x222UL, s_configured.ClusterId, 1));
         }
 
-        using NodeStorage storage = Open(disk, out KeyValueStore machine);
+        using LiveStorage storage = Open(disk, out KeyValueStore machine);
         storage.Dispose();
         storage.ClusterId.ShouldBe(0xA10EUL);
         storage.Incarnation.ShouldBe(0x222UL);
@@ -75,7 +75,7 @@ public sealed class OfflineNodeStoreTests
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.Reset(() => 0x333);
 
-        using NodeStorage storage = Open(disk, out KeyValueStore machine);
+        using LiveStorage storage = Open(disk, out KeyValueStore machine);
         storage.ClusterId.ShouldBe(s_configured.ClusterId);
         storage.Incarnation.ShouldBe(0x333UL);
         storage.Durable.State.ShouldBe(HardState.Initial);
@@ -92,7 +92,7 @@ public sealed class OfflineNodeStoreTests
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.Reset(() => 0x333);
 
-        using NodeStorage storage = Open(disk, out _);
+        using LiveStorage storage = Open(disk, out _);
         storage.ClusterId.ShouldBe(s_configured.ClusterId);
         disk.FilesUnder(Path.Combine(Home, "log-1")).ShouldBeEmpty();
         disk.FilesUnder(Path.Combine(Home, "log-2")).ShouldNotBeEmpty();
@@ -113,7 +113,7 @@ public sealed class OfflineNodeStoreTests
                 SimulatedDisk disk = SimulatedDisk.Restore((ulong)steps + 1, image);
                 bool isDone = CompletesWithin(disk, steps, isReset);
                 disk.Crash(mode);
-                using NodeStorage storage = Open(disk, out KeyValueStore machine);
+                using LiveStorage storage = Open(disk, out KeyValueStore machine);
                 bool isNew = storage.Incarnation == 0x222;
                 (before, after) = (before + (isNew ? 0 : 1), after + (isNew ? 1 : 0));
                 isNew.ShouldBe(isNew || isDone, $"{steps} steps, {mode}: the reported change is durable");
@@ -162,7 +162,7 @@ public sealed class OfflineNodeStoreTests
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
 
-        using NodeStorage storage = Open(disk, out _, processors: "of-the-app");
+        using LiveStorage storage = Open(disk, out _, processors: "of-the-app");
         storage.ClusterId.ShouldBe(0xA10EUL);
         storage.Durable.Entries[8].Payload.ToArray().ShouldBe(command);
     }
@@ -171,7 +171,7 @@ public sealed class OfflineNodeStoreTests
     public void A_log_of_many_segments_after_a_snapshot_is_kept()
     {
         SimulatedDisk disk = CreateDisk();
-        using (NodeStorage storage = Open(disk, out _, isClosed: false))
+        using (LiveStorage storage = Open(disk, out _, isClosed: false))
         {
             storage.Log.Write([new PersistRequest(0, null, 0, [], 9, 0, 3, []) { Base = new LogBase(3, 4, IsReset: false) }]);
             storage.Log.Write([new PersistRequest(0, null, 0, [.. Enumerable.Range(10, 100).Select(LargeAt)], 109, 0, 4, [])]);
@@ -182,7 +182,7 @@ public sealed class OfflineNodeStoreTests
         using (OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options))
             node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
 
-        using NodeStorage solo = Open(disk, out KeyValueStore machine);
+        using LiveStorage solo = Open(disk, out KeyValueStore machine);
         solo.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
         (solo.Durable.Snapshot.Index, solo.Durable.LastIndex, solo.Durable.LastTerm).ShouldBe((5, 112, 6 + TermSkip));
         solo.Durable.Entries.SkipLast(OfflineNodeStore.FoundingEntries).Select(Text).ShouldBe(
@@ -205,7 +205,7 @@ public sealed class OfflineNodeStoreTests
             node.MakeSolo(stored, () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
         }
 
-        using NodeStorage storage = Open(disk, out _);
+        using LiveStorage storage = Open(disk, out _);
         (storage.Durable.Snapshot.Index, storage.Durable.LastIndex).ShouldBe((0, 12));
         storage.Snapshots!.Newest.ShouldBeNull();
     }
@@ -219,7 +219,7 @@ public sealed class OfflineNodeStoreTests
         (SnapshotHeader head, IdentityFile identity) = new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
             disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch);
         (head.Index, identity.ClusterId).ShouldBe((41, 0xCAFEUL));
-        using (NodeStorage storage = Open(disk, out KeyValueStore machine))
+        using (LiveStorage storage = Open(disk, out KeyValueStore machine))
         {
             (storage.ClusterId, storage.Durable.Snapshot.Index, storage.Durable.State.Term).ShouldBe((0xCAFEUL, 41, 3 + TermSkip));
             storage.Durable.Snapshot.Founding.ShouldBe([new Voter(s_configured.Self.Id, 0x444)]);
@@ -279,11 +279,11 @@ public sealed class OfflineNodeStoreTests
         }
     }
 
-    private static NodeStorage Open(SimulatedDisk disk, out KeyValueStore machine, bool isClosed = true, params string[] processors)
+    private static LiveStorage Open(SimulatedDisk disk, out KeyValueStore machine, bool isClosed = true, params string[] processors)
     {
         machine = new KeyValueStore(
             processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
-        NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x999, machine);
+        LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x999, machine);
         if (isClosed)
             storage.Log.Dispose();
         return storage;
@@ -293,7 +293,7 @@ public sealed class OfflineNodeStoreTests
     private static SimulatedDisk CreateDisk(ReadOnlyMemory<byte>? last = null, bool withSnapshot = true)
     {
         var disk = new SimulatedDisk(1);
-        NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
+        LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
         Entry lastEntry = last is { } payload ? EntryAt(9) with { Payload = payload } : EntryAt(9);
         storage.Log.Write(

@@ -81,7 +81,7 @@ public sealed class OfflineValueTests
 
         restore.FindSpaceWarning().ShouldBeNull();
         var store = new KeyValueStore();
-        using var storage = NodeStorage.Open(_disk, options, ClusterIdentity.Create(options), () => 1, store);
+        using var storage = LiveStorage.Open(_disk, options, ClusterIdentity.Create(options), () => 1, store);
         store.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
         SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(state));
     }
@@ -128,8 +128,8 @@ public sealed class OfflineValueTests
     private static IEnumerable<Entry> CreateEntries(int commandBytes) => Enumerable.Range(Puts + 1, LastIndex - Puts)
         .Select(index => new Entry(index, 3, EntryKind.Command, SnapshotRig.Put($"key{index}", new string('v', commandBytes))));
 
-    private NodeStorage Open(out KeyValueStore store) =>
-        NodeStorage.Open(_disk, s_options, ClusterIdentity.Create(s_options), () => 1, store = new());
+    private LiveStorage Open(out KeyValueStore store) =>
+        LiveStorage.Open(_disk, s_options, ClusterIdentity.Create(s_options), () => 1, store = new());
 
     private void CreateNode(bool hasValueFiles, int commandBytes)
     {

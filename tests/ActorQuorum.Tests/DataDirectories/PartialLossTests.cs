@@ -75,7 +75,7 @@ public sealed class PartialLossTests
         disk.Delete(s_identityPath);
         var join = new ClusterJoin(0xC1, new MemberId(7), [new(new(8), "n8", "h8:1", "h8:2")]);
 
-        ShouldRefuseWithoutChanges(disk, () => NodeIdentity.Find(disk, s_options with { Join = join }))
+        ShouldRefuseWithoutChanges(disk, () => OwnIdentity.Find(disk, s_options with { Join = join }))
             .ShouldContain("data in log-1 and snapshots-1,");
     }
 
@@ -113,7 +113,7 @@ public sealed class PartialLossTests
         foreach ((string path, byte[] bytes) in disk.Image()) both[path] = bytes;
         disk = SimulatedDisk.Restore(2, both);
 
-        using NodeStorage storage = Open(disk);
+        using LiveStorage storage = Open(disk);
 
         storage.Durable.LastIndex.ShouldBe(9 + OfflineNodeStore.FoundingEntries);
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty();
@@ -126,7 +126,7 @@ public sealed class PartialLossTests
         disk.CreateDirectory(Home);
         DirectoryLock.Acquire(disk, Home).Dispose();
 
-        using NodeStorage storage = Open(disk);
+        using LiveStorage storage = Open(disk);
 
         storage.Durable.State.ShouldBe(HardState.Initial);
     }
@@ -149,9 +149,9 @@ public sealed class PartialLossTests
         node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
     }
 
-    private static NodeStorage Open(SimulatedDisk disk)
+    private static LiveStorage Open(SimulatedDisk disk)
     {
-        NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x999, new KeyValueStore());
+        LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x999, new KeyValueStore());
         storage.Log.Dispose();
         return storage;
     }
@@ -160,7 +160,7 @@ public sealed class PartialLossTests
     private static SimulatedDisk CreateDisk()
     {
         var disk = new SimulatedDisk(1);
-        using NodeStorage storage = NodeStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
+        using LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
         var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
         Entry[] entries =
             [.. Enumerable.Range(1, 9).Select(index => new Entry(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", "value")))];

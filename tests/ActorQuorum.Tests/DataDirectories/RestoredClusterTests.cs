@@ -70,7 +70,7 @@ public sealed class RestoredClusterTests
             new SnapshotRestore(disk, options, () => 1).RestoreFounder(disk.OpenRead("backup/a.snap"), "backup/a.snap");
 
             var store = new KeyValueStore();
-            using var storage = NodeStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
+            using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
             (store.Revision, storage.Durable.State.Term, storage.Durable.State.Proven).ShouldBe((1_000_000_000_007, 1_000_000_003, false));
             return Convert.ToHexString(disk.Bytes(storage.Snapshots!.Newest!.Path));
         });

@@ -90,7 +90,7 @@ public sealed class RestoredNumberTests
         SnapshotRig.Write(disk, Backup, SnapshotRig.Head(41, source.Term) with { Created = savedAt }, source.Store);
         new SnapshotRestore(disk, s_options, () => 1).RestoreAlone(disk.OpenRead(Backup), Backup, () => 2, now);
         var store = new KeyValueStore();
-        using var storage = NodeStorage.Open(disk, s_options, ClusterIdentity.Create(s_options), () => 3, store);
+        using var storage = LiveStorage.Open(disk, s_options, ClusterIdentity.Create(s_options), () => 3, store);
         storage.Log.Dispose();
         foreach (var entry in storage.Durable.Entries)
         {

@@ -107,13 +107,13 @@ public sealed class DamagedSnapshotTests
 
     private static Entry CreateEntry(int index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
 
-    private static NodeStorage Start(SimulatedDisk disk, out KeyValueStore machine)
+    private static LiveStorage Start(SimulatedDisk disk, out KeyValueStore machine)
     {
         machine = new KeyValueStore();
         var directory = DataDirectory.Open(disk, Home, SnapshotRig.ClusterId, new MemberId(0xA1), "n1", () => 0xABC);
         try
         {
-            return NodeStorage.Open(disk, directory, new() { SegmentSizeBytes = 65_536 }, machine);
+            return LiveStorage.Open(disk, directory, new() { SegmentSizeBytes = 65_536 }, machine);
         }
         catch
         {

@@ -33,7 +33,7 @@ public sealed class ElectionHistoryTests
     {
         for (var term = 1; term <= 100; term++) Change(Role.Follower, term, s_other, RoleCause.LeaderHeard, s_other, TimeSpan.Zero);
         _history.RecordsAt(TimeSpan.Zero).Select(election => election.Term)
-            .ShouldBe(Enumerable.Range(0, NodeSummary.MaxElections).Select(i => 100L - i));
+            .ShouldBe(Enumerable.Range(0, PeerSummary.MaxElections).Select(i => 100L - i));
     }
 
     private void Change(Role to, long term, MemberId leader, RoleCause cause, MemberId other, TimeSpan silence) =>

@@ -1,15 +1,15 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.Actors.Routing;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Duties;
 
@@ -18,7 +18,7 @@ public sealed class HeapAccountTests
 {
     private const long MiB = 1 << 20;
     private readonly HeapAccount _account = new(160 * MiB);
-    private readonly NodeLifetime _lifetime = new();
+    private readonly ActorLifetime _lifetime = new();
     private readonly MemoryBudget _pending;
     private TimeSpan _now;
 
@@ -158,9 +158,9 @@ public sealed class HeapAccountTests
             new(RequestKind.Command, Consistency.Linearizable, put, TimeSpan.FromSeconds(7), new RecordedReply());
     }
 
-    private HeapWatch CreateWatch(NodeSetup node) => new(new DutyContext(node, () => _now, _ => { }), _lifetime, _pending);
+    private HeapWatch CreateWatch(Replica node) => new(new DutyContext(node, () => _now, _ => { }), _lifetime, _pending);
 
-    private NodeSetup CreateNode(StorageOptions? storage = null) => TestSetup.Create(
-        new RecordedPeers(), TestSetup.Options with { Log = storage ?? new() }, new KeyValueStore(),
+    private Replica CreateNode(StorageOptions? storage = null) => TestReplica.Create(
+        new RecordedPeers(), TestReplica.Options with { Log = storage ?? new() }, new KeyValueStore(),
         memory: _account.CreateBudget(1024 * MiB));
 }

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.ActorSystems;
@@ -12,7 +12,7 @@ public sealed class LeaderlessLogTests
     private static readonly MemberInfo[] s_members =
         [new(new(1), "n1", "n1:1", "n1:2"), new(new(2), "n2", "n2:1", "n2:2"), new(new(3), "n3", "n3:1", "n3:2")];
     private static readonly CoreStatus s_leaderless = new(Role.Follower, 1, MemberId.None, 0, 0, CanVote: true);
-    private readonly NodeView _view = new(1, s_members[0], s_members, new KeyValueStore().Publish(0, 0)) { Core = s_leaderless };
+    private readonly ReplicaView _view = new(1, s_members[0], s_members, new KeyValueStore().Publish(0, 0)) { Core = s_leaderless };
     private readonly RecordedPeers _peers = new() { IsUp = false };
     private readonly RecordingLogger _logger = new();
     private readonly LeaderlessLog _log;

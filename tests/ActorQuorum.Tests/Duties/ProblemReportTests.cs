@@ -1,6 +1,6 @@
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Actors.Routing;
 
 namespace ActorQuorum.Tests.Duties;
@@ -11,7 +11,7 @@ public sealed class ProblemReportTests
 
     private readonly NodeRig _node = new();
 
-    private NodeView View => _node.Node.View;
+    private ReplicaView View => _node.Node.View;
 
     [Fact]
     public void A_member_reports_unasked_only_while_it_has_problems_and_once_after_them()
@@ -75,7 +75,7 @@ public sealed class ProblemReportTests
     private void Receive(params MemberProblem[] problems) =>
         _node.Tell(new FromPeer(NodeRig.Other, new SummaryReply(0, new() { Version = "1", Problems = [.. problems] })));
 
-    private NodeSummary[] TakeReports()
+    private PeerSummary[] TakeReports()
     {
         _node.Advance(s_second);
         return [.. _node.Peers.Take().Select(sent => sent.Message).OfType<SummaryReply>().Select(reply => reply.Summary)];

@@ -12,7 +12,7 @@ public sealed class SurveyTests
     private readonly NodeRig _node = new();
     private readonly List<ClusterSurvey> _answers = [];
 
-    private static NodeSummary Summary { get; } = new() { Version = "1.2.3" };
+    private static PeerSummary Summary { get; } = new() { Version = "1.2.3" };
 
     [Fact]
     public void A_survey_ends_when_all_members_have_answered()

@@ -1,5 +1,5 @@
 using ActorQuorum.GenericHost;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -49,7 +49,7 @@ public sealed class HealthCheckTests
 
         HealthCheckResult result = default;
         await Eventually.ShouldBeAsync(
-            async () => (result = await NodeHealth.CheckReadyAsync(node, HealthStatus.Unhealthy, default)).Status != HealthStatus.Unhealthy,
+            async () => (result = await ReadyCheck.CheckReadyAsync(node, HealthStatus.Unhealthy, default)).Status != HealthStatus.Unhealthy,
             "the node reads within a second");
 
         (result.Status, result.Description).ShouldBe((HealthStatus.Degraded, "A value is lost. Restore it."));

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Locks;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Locks;

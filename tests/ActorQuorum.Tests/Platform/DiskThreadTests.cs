@@ -5,7 +5,7 @@ namespace ActorQuorum.Tests.Platform;
 
 public sealed class DiskThreadTests : IDisposable
 {
-    private readonly NodeLifetime _lifetime = new();
+    private readonly ActorLifetime _lifetime = new();
     private readonly ConcurrentQueue<string> _steps = [];
     private readonly DiskThread _disk;
 

@@ -12,7 +12,7 @@ public sealed class MetricReaderTests : IDisposable
 
     public MetricReaderTests()
     {
-        _meter = NodeInstruments.CreateMeter("test", _scope, "n1");
+        _meter = RaftInstruments.CreateMeter("test", _scope, "n1");
         _reader = new MetricReader(_scope);
     }
 
@@ -98,7 +98,7 @@ public sealed class MetricReaderTests : IDisposable
     [Fact]
     public void Meters_of_other_nodes_in_the_same_process_are_ignored()
     {
-        using var other = NodeInstruments.CreateMeter("test", new object(), "n2");
+        using var other = RaftInstruments.CreateMeter("test", new object(), "n2");
         other.CreateCounter<long>("theirs").Add(1);
         _meter.CreateCounter<long>("ours").Add(1);
         _reader.Collect().Select(family => family.Name).ShouldBe(["ours"]);

@@ -94,19 +94,19 @@ internal static class MessageGenerators
 
     private static Gen<ValuePiece> Pieces => from bytes in Payload from isCompacted in Flag select new ValuePiece(bytes, isCompacted);
 
-    private static Gen<NodeSummary> Summaries =>
-        from version in Gen.Elements("", "0.1.0", new string('x', NodeSummary.MaxVersionLength))
+    private static Gen<PeerSummary> Summaries =>
+        from version in Gen.Elements("", "0.1.0", new string('x', PeerSummary.MaxVersionLength))
         from role in Gen.Elements(Enum.GetValues<Role>())
         from term in Number from leader in Founding from canVote in Flag from commit in Number from uptime in Gen.Choose(0, int.MaxValue)
         from free in Gen.Elements<long?>(null, 0, 1L << 40) from size in Number from elections in Elections.ListOf()
-        select new NodeSummary
+        select new PeerSummary
         {
             Version = version, Role = role, Term = term, Leader = new(leader), CanVote = canVote, CommitIndex = commit, AppliedIndex = term,
             Uptime = TimeSpan.FromMilliseconds(uptime), FreeBytes = free, StateSizeBytes = size, StateQuotaBytes = commit, Requests = size,
             ValueBytes = term, DiskQuotaBytes = size, DamagedValues = commit, HealedValues = uptime,
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
-            Elections = [.. elections.Take(NodeSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),
+            Elections = [.. elections.Take(PeerSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),
             Problems = canVote ? [] : [new(MemberId.None, "kind", version, "Löschen.") { IsWarning = free is null }],
         };
 

@@ -69,8 +69,8 @@ public sealed class LongLogTests
 
     private static uint Checksum(Entry entry) => Crc32C.Append(0, entry.Payload.Span);
 
-    private static NodeStorage Open(IFileSystem files) =>
-        NodeStorage.Open(files, s_options, ClusterIdentity.Create(s_options), () => 0x111, new KeyValueStore());
+    private static LiveStorage Open(IFileSystem files) =>
+        LiveStorage.Open(files, s_options, ClusterIdentity.Create(s_options), () => 0x111, new KeyValueStore());
 
     private Entry[] Write(Func<int, ReadOnlyMemory<byte>> getCommand)
     {

@@ -50,5 +50,5 @@ public sealed class UnloadedEntryTests
         return entries;
     }
 
-    private NodeStorage Open() => NodeStorage.Open(_disk, s_options, ClusterIdentity.Create(s_options), () => 0x111, new KeyValueStore());
+    private LiveStorage Open() => LiveStorage.Open(_disk, s_options, ClusterIdentity.Create(s_options), () => 0x111, new KeyValueStore());
 }

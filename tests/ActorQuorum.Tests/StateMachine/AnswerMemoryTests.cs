@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine;

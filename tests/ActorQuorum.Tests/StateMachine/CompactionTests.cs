@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;

@@ -4,7 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Writes;
 using Google.Protobuf;
 

@@ -5,7 +5,7 @@ using ActorQuorum.Node;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Tests.Durability;
 using Google.Protobuf;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.StateMachine.Requests;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.StateMachine.Transactions;
 

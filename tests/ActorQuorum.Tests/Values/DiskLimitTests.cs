@@ -1,4 +1,4 @@
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Values;

@@ -3,7 +3,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using Google.Protobuf;

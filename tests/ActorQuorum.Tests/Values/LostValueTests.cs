@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 

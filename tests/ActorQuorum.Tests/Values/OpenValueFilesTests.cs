@@ -2,7 +2,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Values;
 
@@ -31,7 +31,7 @@ public sealed class OpenValueFilesTests
     public void A_start_that_fails_returns_its_descriptors()
     {
         var (disk, self) = (new SimulatedDisk(1) { MaxOpenFiles = 1024 }, new MemberInfo(new(1), "n1", "n1:1", "n1:2"));
-        var options = TestSetup.Options with { Storage = StorageKind.Disk, DataDirectory = "data" };
+        var options = TestReplica.Options with { Storage = StorageKind.Disk, DataDirectory = "data" };
         var room = disk.Descriptors.RoomForClients;
         Open().Dispose();
         disk.FlipBit(disk.FilesUnder(Path.Combine("data", "log")).Single().Path, 20, 0);
@@ -40,7 +40,7 @@ public sealed class OpenValueFilesTests
 
         disk.Descriptors.RoomForClients.ShouldBe(room);
 
-        NodeStorage Open() => NodeStorage.Open(disk, options, new(1, self, [self]), () => 1, new());
+        LiveStorage Open() => LiveStorage.Open(disk, options, new(1, self, [self]), () => 1, new());
     }
 
     [Fact]

@@ -1,36 +1,36 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Actors.Upkeep;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
+using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Durability;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>Runs a SnapshotActor on the store of a <see cref="ValueRig"/>, in virtual time. The node has one other member.</summary>
+/// <summary>Runs an UpkeepActor on the store of a <see cref="ValueRig"/>, in virtual time. The node has one other member.</summary>
 internal sealed class ValueActorRig
 {
     private static readonly TimeSpan s_tick = TimeSpan.FromMilliseconds(50);
 
     private readonly ActorRig _actors = new();
     private readonly ValueRig _rig;
-    private readonly NodeSetup _node;
+    private readonly Replica _node;
 
     public ValueActorRig(ValueRig rig, StorageOptions? options = null, CheckTimes? checks = null)
     {
         _rig = rig;
-        var all = TestSetup.Options with { Log = options ?? new() };
-        _node = TestSetup.Create(new CurrentPeers(Peers), all, rig.Store, snapshots: rig.Snapshots, logger: Log);
+        var all = TestReplica.Options with { Log = options ?? new() };
+        _node = TestReplica.Create(new CurrentPeers(Peers), all, rig.Store, snapshots: rig.Snapshots, logger: Log);
         _node.Storage.Checks = checks ?? _node.Storage.Checks;
-        _actors.Context.Snapshots = _actors.Context.Start("snapshots", () => new SnapshotActor(_actors.Context, _node));
+        _actors.Context.Upkeep = _actors.Context.Start("snapshots", () => new UpkeepActor(_actors.Context, _node));
     }
 
     public static MemberId Other { get; } = new(2);
@@ -45,7 +45,7 @@ internal sealed class ValueActorRig
 
     public void Receive(PeerMessage message)
     {
-        _actors.Tell(_actors.Context.Snapshots, new FromPeer(Other, message));
+        _actors.Tell(_actors.Context.Upkeep, new FromPeer(Other, message));
         Run(s_tick);
     }
 
@@ -53,7 +53,7 @@ internal sealed class ValueActorRig
     {
         Run(TimeSpan.Zero);
         _actors.Storage.Clear();
-        _actors.Tell(_actors.Context.Snapshots, new TakeSnapshot(_rig.Store.Capture(), SnapshotRig.Metadata(_rig.Index)));
+        _actors.Tell(_actors.Context.Upkeep, new TakeSnapshot(_rig.Store.Capture(), SnapshotRig.Metadata(_rig.Index)));
         Run(TimeSpan.FromSeconds(1));
         _actors.Storage.OfType<SnapshotEnded>().ShouldHaveSingleItem();
     }
@@ -64,7 +64,7 @@ internal sealed class ValueActorRig
         _node.View.State = _rig.Store.Publish(_rig.Index, appliedTerm: 3);
         for (var elapsed = TimeSpan.Zero; elapsed < time; elapsed += s_tick)
         {
-            _actors.Tell(_actors.Context.Snapshots, NodeTick.Instance);
+            _actors.Tell(_actors.Context.Upkeep, NodeTick.Instance);
             _actors.Advance(s_tick);
         }
     }

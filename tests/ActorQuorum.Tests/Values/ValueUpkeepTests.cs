@@ -1,12 +1,12 @@
 using System.Text;
-using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Actors;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>The snapshots, the reclaimer and the checker of a SnapshotActor.</summary>
+/// <summary>The snapshots, the reclaimer and the checker of an UpkeepActor.</summary>
 public sealed class ValueUpkeepTests
 {
     private const int RateBytes = 1 << 20;
@@ -122,7 +122,7 @@ public sealed class ValueUpkeepTests
     private void CheckRate(ValueActorRig actor)
     {
         actor.Run(2 * s_second);
-        _rig.Files.ReadBytes.ShouldBeInRange(RateBytes, (2 * RateBytes) + SnapshotDisk.PieceBytes + 250_000);
+        _rig.Files.ReadBytes.ShouldBeInRange(RateBytes, (2 * RateBytes) + UpkeepDisk.PieceBytes + 250_000);
         actor.Run(5 * s_second);
     }
 }

@@ -24,9 +24,9 @@ internal sealed class ActorRig
 
     public static VotingMember Other { get; } = new(new(2), "B", "10.0.0.2", 2, 2);
 
-    public NodeContext Context { get; }
+    public ActorHost Context { get; }
 
-    public NodeLifetime Lifetime => _process.Lifetime;
+    public ActorLifetime Lifetime => _process.Lifetime;
 
     public List<object> SentMessages { get; } = [];
 

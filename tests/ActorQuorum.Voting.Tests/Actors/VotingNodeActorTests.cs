@@ -23,7 +23,7 @@ public sealed class VotingNodeActorTests
         _actor = _rig.Context.Start("node", () => new VotingNodeActor(_rig.Context, _view, Discovery, schedule, _stops.Add, 100));
     }
 
-    private NodeDiscovery Discovery { get; }
+    private PeerDiscovery Discovery { get; }
 
     [Fact]
     [Trait("Row", "QC-1")]

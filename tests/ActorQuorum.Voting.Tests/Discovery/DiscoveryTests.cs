@@ -12,7 +12,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
 {
     private const ulong Cluster = 7;
     private readonly IPEndPoint _target = new(IPAddress.Parse("127.255.255.255"), FreePort.Udp());
-    private readonly List<NodeDiscovery> _started = [];
+    private readonly List<PeerDiscovery> _started = [];
 
     private RecordingLog Lines { get; } = new();
 
@@ -91,13 +91,13 @@ public sealed class DiscoveryTests : IAsyncLifetime
                 return node.Counters.Dropped > 10;
             },
             "the excess announcements are dropped");
-        found.ShouldBe(NodeDiscovery.MaxQueued);
+        found.ShouldBe(PeerDiscovery.MaxQueued);
         node.MarkHandled();
         await Eventually.ShouldBeAsync(
             () =>
             {
                 sender.SendTo(AnnouncementCodec.Encode(Cluster, Member(id++)), _target);
-                return found == NodeDiscovery.MaxQueued + 1;
+                return found == PeerDiscovery.MaxQueued + 1;
             },
             "a new announcement is accepted once the queue has room");
     }
@@ -149,16 +149,16 @@ public sealed class DiscoveryTests : IAsyncLifetime
 
     private static Socket Sender() => new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp) { EnableBroadcast = true };
 
-    private NodeDiscovery Make(ulong id, IPEndPoint target)
+    private PeerDiscovery Make(ulong id, IPEndPoint target)
     {
         var throttle = new LogThrottle(TimeProvider.System, TimeSpan.FromMinutes(10));
         var broadcast = new UdpBroadcast(target, TimeProvider.System, Lines, throttle);
-        var discovery = new NodeDiscovery(broadcast, Cluster, Member(id), Lines, throttle);
+        var discovery = new PeerDiscovery(broadcast, Cluster, Member(id), Lines, throttle);
         _started.Add(discovery);
         return discovery;
     }
 
-    private NodeDiscovery Start(ulong id, Action<VotingMember> onFound)
+    private PeerDiscovery Start(ulong id, Action<VotingMember> onFound)
     {
         var discovery = Make(id, _target);
         discovery.Start(onFound);

@@ -1,4 +1,4 @@
-using ActorQuorum.Tests.Roles;
+using ActorQuorum.Tests.RoleScripting;
 
 namespace ActorQuorum.Voting.Tests.Nodes;
 

@@ -65,7 +65,7 @@ internal static class DebugCommand
         EndpointAddress.Parse(member.ClientURLs.FirstOrDefault() ?? "")
             ?? throw new CommandFailedException(ExitCode.Failed, $"{member.Name} has no valid client address (http://host:port)."));
 
-    private static async Task<NodeDump> GetDumpAsync(EtcdClient etcd, Target target)
+    private static async Task<MemberDump> GetDumpAsync(EtcdClient etcd, Target target)
     {
         using var endpoint = etcd.Open(target.Address);
         try
@@ -83,7 +83,7 @@ internal static class DebugCommand
     /// Tries each configured endpoint until the target member responds. This finds a member that serves dumps only at its admin
     /// address, which is not in the member list.
     /// </summary>
-    private static async Task<NodeDump?> FindDumpAsync(EtcdClient etcd, Target target)
+    private static async Task<MemberDump?> FindDumpAsync(EtcdClient etcd, Target target)
     {
         foreach (var endpoint in etcd.Endpoints)
         {
@@ -101,7 +101,7 @@ internal static class DebugCommand
         return null;
     }
 
-    private static int GetExitCode(NodeDump[] dumps)
+    private static int GetExitCode(MemberDump[] dumps)
     {
         if (dumps.Any(dump => dump.Dump is not null)) return ExitCode.Ok;
         return dumps is [var only]

@@ -69,7 +69,7 @@ internal static class EtcdCommand
         }
 
         var kept = StoredIdentity.Keep(options, stored);
-        if (kept.KeptIdentity is not null && NodeIdentity.FindPreviousJoin(new LocalFileSystem(), options) is null)
+        if (kept.KeptIdentity is not null && OwnIdentity.FindPreviousJoin(new LocalFileSystem(), options) is null)
         {
             flags.Note("ignores --initial-cluster and its token, because they differ from those of the data directory. "
                 + "A restored cluster elects no leader until it has started once with the values of its restore.");
@@ -110,7 +110,7 @@ internal static class EtcdCommand
         var flags = new FlagSet(arguments, variables);
         if (flags["version"] is { IsOn: true })
         {
-            Console.WriteLine($"etcd Version: {NodePages.ApiVersion}\nActorQuorum Version: {ProductVersion.Text}");
+            Console.WriteLine($"etcd Version: {MonitorPages.ApiVersion}\nActorQuorum Version: {ProductVersion.Text}");
             return ExitCode.Ok;
         }
 
@@ -135,6 +135,6 @@ internal static class EtcdCommand
                 e.ExitCode, $"{e.Message} If those are not the members' client addresses, set ACTORQUORUM__CLUSTER__JOIN.", e);
         }
 
-        return await NodeRun.RunAsync(options, debug: false, follow: false);
+        return await RaftRun.RunAsync(options, debug: false, follow: false);
     }
 }

@@ -81,6 +81,6 @@ internal static class RunCommand
 
         if (join is not null)
             options = options with { JoinAddresses = [join] };
-        return await NodeRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, refusesFounder: join is not null), debug, follow);
+        return await RaftRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, refusesFounder: join is not null), debug, follow);
     }
 }

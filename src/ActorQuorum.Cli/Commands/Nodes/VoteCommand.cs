@@ -6,7 +6,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Sources;
-using ActorQuorum.Roles;
+using ActorQuorum.RoleScripting;
 using ActorQuorum.Voting;
 using Akka.Configuration;
 

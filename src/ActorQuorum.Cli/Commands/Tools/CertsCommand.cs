@@ -5,8 +5,8 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
 using ActorQuorum.Configuration.Sources;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Commands.Tools;

@@ -13,7 +13,7 @@ namespace ActorQuorum.TestKit.Cluster.Network;
 /// belongs to, regardless of what its messages claim.
 /// </summary>
 internal sealed class NetworkEndpoint(
-    long number, PeerOptions identity, NodeContext actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
+    long number, PeerOptions identity, ActorHost actors, Func<MemberId, bool> isPeer, SimulatedProcess process, InvariantSet cluster)
 {
     private readonly Dictionary<NetworkEndpoint, bool> _admitted = [];
 

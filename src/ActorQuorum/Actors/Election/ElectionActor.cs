@@ -1,25 +1,24 @@
-using ActorQuorum.Actors.Election.Priorities;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>Runs the Raft core. Passes inputs to it, and once per turn publishes its status and carries out its effects.</summary>
-internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCore core)
+internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore core)
     : TurnActor(context, node.Options.Limits.TurnMessages)
 {
-    private readonly NodeContext _context = context;
+    private readonly ActorHost _context = context;
     private readonly MessageLog _messages = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
     private readonly LagWatch _lag = new(node);
     private readonly LogRoom _room = new(node);
-    private readonly NodeFitness _fitness = new(node);
+    private readonly LeaderFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
     private readonly GiveUpTracker _giveUps = new(context, node, core);
     private readonly EntryReader _reader = new(context, node);
@@ -80,7 +79,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         }
 
         foreach (var read in effects.LogReads) _reader.Add(read);
-        SendToSnapshotActor(effects);
+        SendToUpkeepActor(effects);
         SendToNodeActor(effects, before, status);
         foreach (var change in effects.RoleChanges)
         {
@@ -153,7 +152,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         if (core.AreAllVotersHealthy(_context.Now)) node.Peers.Send(repair.Member, new DigestMismatch(repair.CheckNumber));
     }
 
-    private void SendToSnapshotActor(Effects effects)
+    private void SendToUpkeepActor(Effects effects)
     {
         // Cancel obsolete transfers before starting new ones, because a follower can receive only one snapshot at a time.
         if (_sendingSnapshotsTo.Count > 0) _sendingSnapshotsTo.RemoveWhere(TryWithdrawSnapshot);
@@ -161,12 +160,12 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         {
             _sendingSnapshotsTo.Add(to);
             var follower = core.Followers.First(follower => follower.Id == to);
-            _context.Snapshots.Tell(new SendSnapshot(to, core.Term, follower.SnapshotIndex, follower.OutgrewRetention));
+            _context.Upkeep.Tell(new SendSnapshot(to, core.Term, follower.SnapshotIndex, follower.OutgrewRetention));
         }
 
         if (!_hasSnapshotArrived) return;
         _hasSnapshotArrived = false;
-        _context.Snapshots.Tell(new SnapshotDecided(effects.InstallSnapshot));
+        _context.Upkeep.Tell(new SnapshotDecided(effects.InstallSnapshot));
     }
 
     /// <summary>Cancels a transfer if this node lost leadership, or if the follower caught up or was removed.</summary>
@@ -175,7 +174,7 @@ internal sealed class ElectionActor(NodeContext context, NodeSetup node, RaftCor
         foreach (var follower in core.Followers)
             if (follower.Id == to && follower.IsSnapshotting)
                 return false;
-        _context.Snapshots.Tell(new WithdrawSnapshot(to));
+        _context.Upkeep.Tell(new WithdrawSnapshot(to));
         return true;
     }
 

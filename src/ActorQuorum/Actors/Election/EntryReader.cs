@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -12,7 +12,7 @@ namespace ActorQuorum.Actors.Election;
 /// Reads the entries that the core no longer has in memory. It has its own thread, so that it delays neither the actors nor a flush.
 /// The state machine and each follower have at most one read in the queue.
 /// </summary>
-internal sealed class EntryReader(NodeContext context, NodeSetup node)
+internal sealed class EntryReader(ActorHost context, Replica node)
 {
     private readonly Queue<LogRead> _reads = new();
     private IDiskThread? _thread;

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Election;
@@ -9,7 +9,7 @@ namespace ActorQuorum.Actors.Election;
 /// <summary>
 /// Tells the StorageActor about the commands in the log that refuse an earlier entry. A blocked state machine would never reach them.
 /// </summary>
-internal sealed class GiveUpTracker(NodeContext context, NodeSetup node, RaftCore core)
+internal sealed class GiveUpTracker(ActorHost context, Replica node, RaftCore core)
 {
     private readonly List<long> _proposedInTurn = [];
     private ImmutableArray<LoggedGiveUp> _logged = node.Storage.GiveUps;

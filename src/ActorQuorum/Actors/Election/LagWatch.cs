@@ -1,6 +1,5 @@
-using ActorQuorum.Actors.Election.Priorities;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
@@ -9,7 +8,7 @@ namespace ActorQuorum.Actors.Election;
 /// Reports connected followers that lack entries which were committed long ago, and this node if it has not applied such entries. The lag
 /// is a time, because a number of entries means little without the load.
 /// </summary>
-internal sealed class LagWatch(NodeSetup node)
+internal sealed class LagWatch(Replica node)
 {
     public static readonly TimeSpan MaxLag = TimeSpan.FromSeconds(15);
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Election;
 
@@ -10,7 +10,7 @@ namespace ActorQuorum.Actors.Election;
 /// them again, as after any lost message. Small messages always pass, because they may be the deletes that free space. If no room
 /// appears, the node asks for a snapshot, because the log can pass through larger states than the current one.
 /// </summary>
-internal sealed class LogRoom(NodeSetup node)
+internal sealed class LogRoom(Replica node)
 {
     private const int SmallBytes = 96 << 10;
 

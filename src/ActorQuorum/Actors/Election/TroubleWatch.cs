@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;

@@ -5,10 +5,10 @@ using ActorQuorum.Duties.Compaction;
 using ActorQuorum.Duties.Leases;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Duties.Upgrades;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
@@ -17,13 +17,13 @@ namespace ActorQuorum.Actors.Routing;
 /// <summary>Passes requests to the <see cref="RequestRouter"/>, and all other events to the duties.</summary>
 internal sealed class NodeActor : TurnActor
 {
-    private readonly NodeContext _context;
+    private readonly ActorHost _context;
     private readonly PendingRequests _pending;
     private readonly DutyContext _dutyContext;
     private readonly IDuty[] _duties;
     private readonly RequestRouter _router;
 
-    public NodeActor(NodeContext context, NodeSetup node, PendingRequests pending)
+    public NodeActor(ActorHost context, Replica node, PendingRequests pending)
         : base(context, node.Options.Limits.TurnMessages)
     {
         (_context, _pending) = (context, pending);
@@ -84,7 +84,7 @@ internal sealed class NodeActor : TurnActor
     private IActorRef FindReceiver(object dutyWork) => dutyWork switch
     {
         AwaitIndexes or MeasureSpace => _context.Storage,
-        HashState => _context.Snapshots,
+        HashState => _context.Upkeep,
         _ => _context.Election,
     };
 

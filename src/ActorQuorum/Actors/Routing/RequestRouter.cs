@@ -2,21 +2,21 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Leases;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Routing;
 
 /// <summary>Takes each request to the local core, the published state or the leader, and answers it exactly once.</summary>
-internal sealed class RequestRouter(NodeContext context, NodeSetup node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases)
+internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases)
 {
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
     private const string NoReason = "the leader gave no reason";
 
     private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory, node.Memory.Account?.ForwardedAnswerBytes);
-    private readonly NodeSession _session = new(node, pending);
+    private readonly OwnSession _session = new(node, pending);
     private readonly PendingGrowth _growth = new(node.View, node.Options.Log.GetOvershootBytes());
     private readonly List<Request> _reads = [];
     private readonly List<(long RequestId, long Index)> _waits = [];

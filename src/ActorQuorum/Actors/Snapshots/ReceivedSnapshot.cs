@@ -1,7 +1,7 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Actors.Snapshots;
@@ -9,7 +9,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <summary>
 /// Turns a complete transfer into a snapshot of this node, on the disk thread. Nothing takes effect before <see cref="Commit"/>.
 /// </summary>
-internal sealed class ReceivedSnapshot(NodeSetup node, SnapshotDisk disk, TransferRoom room, IncomingTransfer incoming) : IStateRestore
+internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRoom room, IncomingTransfer incoming) : IStateRestore
 {
     private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
     private ValueCopier? _values;
@@ -82,7 +82,7 @@ internal sealed class ReceivedSnapshot(NodeSetup node, SnapshotDisk disk, Transf
         {
             if (writer.FileBytes == checkedBytes) return;
             RequireRoom(SnapshotFormat.BlockBytes);
-            if ((checkedBytes = writer.FileBytes) - flushedBytes < SnapshotDisk.FlushBytes) return;
+            if ((checkedBytes = writer.FileBytes) - flushedBytes < UpkeepDisk.FlushBytes) return;
             writer.Flush();
             flushedBytes = checkedBytes;
         });

@@ -1,5 +1,5 @@
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>Exports snapshots. All waiting callers share the next snapshot, and the number of exports is limited.</summary>
-internal sealed class SnapshotExporter(NodeContext context, NodeSetup node, SnapshotDisk disk, SnapshotTaker taker)
+internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of callers that wait for a snapshot or read one.</summary>
     private const int MaxExports = 16;
@@ -72,7 +72,7 @@ internal sealed class SnapshotExporter(NodeContext context, NodeSetup node, Snap
     {
         foreach (var request in _drafted)
         {
-            _exports.Add(new(snapshot, disk.Snapshots.Open(snapshot), ended => context.Snapshots.Tell(new ExportEnded(ended))));
+            _exports.Add(new(snapshot, disk.Snapshots.Open(snapshot), ended => context.Upkeep.Tell(new ExportEnded(ended))));
             request.Ready(_exports[^1]);
         }
 

@@ -1,16 +1,16 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>Receives a leader's snapshot into temporary files, verifies it, and installs it if the Raft core accepts it.</summary>
-internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, SnapshotDisk disk)
+internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDisk disk)
 {
     // One part is all the extra space that a transfer needs while its values move to value files.
     private const long MinPartBytes = 1 << 10;
@@ -172,7 +172,7 @@ internal sealed class SnapshotReceiver(NodeContext context, NodeSetup node, Snap
     private static void Flush(IncomingTransfer incoming)
     {
         if (incoming.IsDiskFull) return;
-        if (incoming.UnflushedBytes < SnapshotDisk.FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes) return;
+        if (incoming.UnflushedBytes < UpkeepDisk.FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes) return;
         try
         {
             incoming.File!.Flush();
@@ -357,7 +357,7 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
 }
 
 /// <summary>Reports a problem while this node refuses the leader's snapshots, or needs one after another.</summary>
-internal sealed class CatchUpWatch(NodeContext context, NodeSetup node)
+internal sealed class CatchUpWatch(ActorHost context, Replica node)
 {
     /// <summary>The second snapshot in a row can be bad luck.</summary>
     private const int MaxInRow = 2;

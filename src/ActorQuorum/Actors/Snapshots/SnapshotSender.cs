@@ -3,10 +3,10 @@ using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -17,7 +17,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// The follower answers an offer with the offset at which to continue, so a repeated offer repairs any lost message. The core hears
 /// <c>SnapshotSent</c> or <c>SnapshotFailed</c>, unless it has withdrawn or replaced its request. The file stays until the transfer ends.
 /// </remarks>
-internal sealed class SnapshotSender(NodeContext context, NodeSetup node, SnapshotDisk disk, SnapshotTaker taker)
+internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
     private const int MaxTransfers = 2;
@@ -401,7 +401,7 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
     {
         try
         {
-            if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, SnapshotDisk.PieceBytes)) return;
+            if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, UpkeepDisk.PieceBytes)) return;
             var bytes = new byte[length];
             file.Read(offset, bytes);
             Bytes = bytes;

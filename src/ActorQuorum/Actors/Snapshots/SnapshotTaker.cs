@@ -3,15 +3,15 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>Writes snapshots of this node's state.</summary>
-internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, SnapshotDisk disk)
+internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk disk)
 {
     private readonly ByteRateLimiter _writeRate = new(node.SnapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
@@ -69,7 +69,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
     private void WritePiece(SnapshotDraft draft)
     {
         // A snapshot may use half of the reserved disk space, because the log can be trimmed once the snapshot is written.
-        if (!disk.LeavesFree(draft.Head.HasReferences ? disk.IndexPieceBytes : SnapshotDisk.PieceBytes, node.Options.Log.ReserveBytes / 2))
+        if (!disk.LeavesFree(draft.Head.HasReferences ? disk.IndexPieceBytes : UpkeepDisk.PieceBytes, node.Options.Log.ReserveBytes / 2))
             throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index));
         if (draft.Writer is null)
         {
@@ -79,7 +79,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
         }
 
         var before = draft.Writer.FileBytes;
-        draft.HasMore = draft.Capture.WriteNext(draft.References ?? (ISnapshotSink)draft.Writer, SnapshotDisk.PieceBytes);
+        draft.HasMore = draft.Capture.WriteNext(draft.References ?? (ISnapshotSink)draft.Writer, UpkeepDisk.PieceBytes);
         if (!draft.HasMore)
         {
             draft.References?.Complete();
@@ -92,7 +92,7 @@ internal sealed class SnapshotTaker(NodeContext context, NodeSetup node, Snapsho
 
     private void FlushPiece(SnapshotDraft draft)
     {
-        if (draft.HasMore && draft.UnflushedBytes < SnapshotDisk.FlushBytes) return;
+        if (draft.HasMore && draft.UnflushedBytes < UpkeepDisk.FlushBytes) return;
 
         // The values must be durable before a snapshot that refers to them replaces the log.
         if (!draft.HasMore && draft.Head.HasReferences) node.Store.Values!.Writer.Flush();

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Snapshots;
@@ -10,7 +10,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// Makes room for the leader's snapshot on a full disk, by deleting the value files of the state that it replaces. The log, the term and
 /// the vote stay. If the transfer fails after all, the missing values are healed like damaged ones.
 /// </summary>
-internal sealed class TransferRoom(NodeSetup node, SnapshotDisk disk)
+internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
 {
     /// <summary>
     /// Whether the current state is dispensable. A committed entry that this node lacks is on a majority without it, and those members

@@ -3,13 +3,13 @@ using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;
@@ -20,7 +20,7 @@ namespace ActorQuorum.Actors.Storage;
 /// spans several slices, and a command that is expensive or reads the disk runs on a worker thread. Applying pauses while too many new
 /// values wait to be written, and while a command needs a damaged value.
 /// </summary>
-internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWaiters waiters, SnapshotTrigger snapshots)
+internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots)
 {
     private const long AnswerBytesPerSlice = 4 << 20;
     private static readonly TimeSpan s_sliceTime = TimeSpan.FromMilliseconds(2);
@@ -150,7 +150,7 @@ internal sealed class EntryApplier(NodeContext context, NodeSetup node, IndexWai
         _store.Announce();
         if (_store.Values?.New.HasBatch != true || context.AreValuesBeingWritten) return;
         context.AreValuesBeingWritten = true;
-        context.Snapshots.Tell(NodeTick.Instance);
+        context.Upkeep.Tell(NodeTick.Instance);
     }
 
     private void SetBlocking(StoredValue? value)

@@ -1,10 +1,10 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -14,7 +14,7 @@ namespace ActorQuorum.Actors.Storage;
 /// Carries out the commands that refuse an earlier entry (docs/internals/storage.md, "How members agree"). A node takes no snapshot between
 /// the two entries. So a state from between them that this process has not made itself comes from a member that applied the refused entry.
 /// </summary>
-internal sealed class GiveUpDecisions(NodeContext context, NodeSetup node, SnapshotTrigger snapshots)
+internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotTrigger snapshots)
 {
     /// <summary>The commands that this process has carried out, and has not reached yet.</summary>
     private readonly HashSet<long> _carriedOut = [];

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;
@@ -9,7 +9,7 @@ namespace ActorQuorum.Actors.Storage;
 /// Writes the log on the disk thread. One batch is written while the next is collected, so a slow disk leads to larger batches. The disk
 /// thread itself reports a durable batch to the core, sends the messages that had to wait for it, and starts the next batch.
 /// </summary>
-internal sealed class LogWriter(NodeContext context, NodeSetup node)
+internal sealed class LogWriter(ActorHost context, Replica node)
 {
     private readonly IDiskThread _disk = context.StartDisk("disk");
     private readonly Lock _gate = new();
@@ -107,7 +107,7 @@ internal sealed class LogWriter(NodeContext context, NodeSetup node)
         }
 
         // Segments that a snapshot covers are deleted on the snapshots' thread, so as not to delay the next flush.
-        if (trim is not null) context.Snapshots.Tell(new TrimLog(trim));
+        if (trim is not null) context.Upkeep.Tell(new TrimLog(trim));
         _writing.Clear();
         WriteNext();
     }

@@ -1,14 +1,14 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>Decides when the node takes a snapshot, and captures the state for it.</summary>
-internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
+internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 {
     /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
     private const int PauseFactor = 9;
@@ -106,7 +106,7 @@ internal sealed class SnapshotTrigger(NodeContext context, NodeSetup node)
         }
 
         (_isCapturing, _isRequested) = (true, false);
-        context.Snapshots.Tell(new TakeSnapshot(node.Store.Capture(), _metadata));
+        context.Upkeep.Tell(new TakeSnapshot(node.Store.Capture(), _metadata));
     }
 
     /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>

@@ -1,7 +1,7 @@
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
@@ -12,8 +12,8 @@ internal sealed class StorageActor : TurnActor
 {
     private static readonly TimeSpan s_idleBeforeMark = TimeSpan.FromSeconds(1);
 
-    private readonly NodeContext _context;
-    private readonly NodeSetup _node;
+    private readonly ActorHost _context;
+    private readonly Replica _node;
     private readonly IndexWaiters _waiters = new();
     private readonly LogWriter _writer;
     private readonly SnapshotTrigger _snapshots;
@@ -23,7 +23,7 @@ internal sealed class StorageActor : TurnActor
     private TimeSpan? _unmarkedSince = TimeSpan.Zero;
     private bool _isStopping;
 
-    public StorageActor(NodeContext context, NodeSetup node)
+    public StorageActor(ActorHost context, Replica node)
         : base(context, node.Options.Limits.TurnMessages)
     {
         (_context, _node) = (context, node);

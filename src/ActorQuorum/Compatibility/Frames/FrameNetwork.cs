@@ -38,7 +38,7 @@ internal sealed class FrameNetwork(
     private IFrameTransport? _transport;
     private FrameMembers _members = null!;
 
-    public int PayloadLimitBytes { get; } = options.Limits.FrameSizeBytes + NodeSystemSettings.EnvelopeBytes;
+    public int PayloadLimitBytes { get; } = options.Limits.FrameSizeBytes + AkkaSettings.EnvelopeBytes;
 
     public (Address, TaskCompletionSource<IAssociationEventListener>) Listen(InboundLoad load)
     {

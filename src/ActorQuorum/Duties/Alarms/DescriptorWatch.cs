@@ -1,5 +1,5 @@
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
 

@@ -1,10 +1,10 @@
 using ActorQuorum.Duties.Members;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Duties.Alarms;
 
@@ -24,7 +24,7 @@ internal sealed class DiskLimits(DutyContext context)
         "overloaded: a disk is nearly full, so the leader applies earlier writes first; retry, or send fewer at a time",
         CanWait: true);
 
-    private readonly NodeSetup _node = context.Node;
+    private readonly Replica _node = context.Node;
     private readonly Dictionary<MemberId, Report> _reports = [];
     private readonly Dictionary<MemberId, TimeSpan> _nextReports = [];
     private (MemberId Member, long Bytes, bool IsSilent) _others = (MemberId.None, long.MaxValue, false);

@@ -1,6 +1,6 @@
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
 
@@ -13,13 +13,13 @@ internal sealed class HeapWatch : IDuty
     private const string MoreMemory = "give the process more memory (its container's limit, or DOTNET_GCHeapHardLimit)";
 
     private readonly DutyContext _context;
-    private readonly NodeSetup _node;
-    private readonly NodeLifetime _lifetime;
+    private readonly Replica _node;
+    private readonly ActorLifetime _lifetime;
     private TimeSpan? _differsSince;
     private bool _isRaised;
 
     /// <summary>When the node ends, even by a failure, it leaves the account and <paramref name="pending"/> is returned.</summary>
-    public HeapWatch(DutyContext context, NodeLifetime lifetime, MemoryBudget pending)
+    public HeapWatch(DutyContext context, ActorLifetime lifetime, MemoryBudget pending)
     {
         (_context, _node, _lifetime) = (context, context.Node, lifetime);
         if (_node.Memory.Account is not { } account) return;

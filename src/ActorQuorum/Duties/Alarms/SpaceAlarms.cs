@@ -1,10 +1,10 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;
@@ -23,7 +23,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     /// <summary>How long a shortage report stays valid. This spans several report periods, because messages can be lost.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
-    private readonly NodeSetup _node = context.Node;
+    private readonly Replica _node = context.Node;
     private readonly DiskLimits _limits = new(context);
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
     private readonly SortedDictionary<MemberId, (Shortage Kind, TimeSpan ReportedAt)> _shortages = [];

@@ -1,14 +1,14 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Alarms;
 
-/// <summary>Asks the SnapshotActor to hash this node's state for the leader's check.</summary>
+/// <summary>Asks the UpkeepActor to hash this node's state for the leader's check.</summary>
 internal sealed record HashState(KeyValueView View, DigestRequest Request, MemberId Requester);
 
 /// <summary>This node's state was hashed. The hash is null if the requested revision is not available.</summary>
@@ -28,7 +28,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
 
     private const int ChecksPerTermBits = 20;
 
-    private readonly NodeSetup _node = context.Node;
+    private readonly Replica _node = context.Node;
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Corrupt);
     private readonly Queue<(MemberId Member, bool IsActive)> _alarmChanges = new();
     private StateCheck? _check;

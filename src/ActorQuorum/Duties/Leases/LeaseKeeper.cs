@@ -4,7 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Duties.Leases;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Members;
@@ -11,7 +11,7 @@ namespace ActorQuorum.Duties.Members;
 /// Logs where the node's configuration differs from the stored members, and which addresses replace its wildcards. Otherwise an
 /// operator would change an address in the configuration, and wonder why that has no effect.
 /// </summary>
-internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId self, NodeView view)
+internal sealed class AddressLog(ILogger logger, NodeOptions options, MemberId self, ReplicaView view)
 {
     private HashSet<string> _differences = [];
     private bool _hasStarted;

@@ -42,7 +42,7 @@ internal sealed class ElectionHistory(MemberId self)
 
     private void Append(ElectionRecord record, TimeSpan now)
     {
-        if (_elections.Count == NodeSummary.MaxElections) _elections.RemoveAt(0);
+        if (_elections.Count == PeerSummary.MaxElections) _elections.RemoveAt(0);
         _elections.Add((record, now));
     }
 }

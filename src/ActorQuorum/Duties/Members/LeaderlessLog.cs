@@ -1,5 +1,5 @@
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
+using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Members;
@@ -7,7 +7,7 @@ namespace ActorQuorum.Duties.Members;
 /// <summary>
 /// Logs a warning that lists the unreachable members when there has been no leader for a while. Also logs this node's removal.
 /// </summary>
-internal sealed class LeaderlessLog(ILogger logger, NodeView view, IPeers peers, Func<TimeSpan> clock) : IDuty
+internal sealed class LeaderlessLog(ILogger logger, ReplicaView view, IPeers peers, Func<TimeSpan> clock) : IDuty
 {
     /// <summary>How long the node must be leaderless before it warns. Elections finish sooner, even on a busy machine.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
@@ -11,7 +11,7 @@ internal sealed class MemberLinks(DutyContext context) : IDuty
     /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>
     private static readonly TimeSpan s_disconnectDelay = TimeSpan.FromSeconds(1);
 
-    private readonly NodeSetup _node = context.Node;
+    private readonly Replica _node = context.Node;
     private readonly AddressLog _addresses = new(context.Node.Logger, context.Node.Options, context.Node.Self, context.Node.View);
     private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
     private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Node.Self)];

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Duties.Members;
@@ -28,7 +28,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
     /// <summary>How long a member's problems are shown after its last report.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
-    private readonly NodeSetup _node = context.Node;
+    private readonly Replica _node = context.Node;
     private readonly List<Survey> _surveys = [];
     private readonly ElectionHistory _elections = new(context.Node.Self);
     private readonly QuotaWarnings _quotas = new(context.Node);
@@ -103,7 +103,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
                 _node.Peers.Send(member.Id, report);
     }
 
-    private NodeSummary Summarize()
+    private PeerSummary Summarize()
     {
         // An idle node does not measure its free space, so request a measurement for the next summary.
         context.Tell(new MeasureSpace());
@@ -140,7 +140,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
 /// One member's result in a survey. The summary is null if the member did not reply. A connected member that does not reply is
 /// hung or runs a different release.
 /// </summary>
-internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, NodeSummary? Summary)
+internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, PeerSummary? Summary)
 {
     /// <summary>The highest feature level that the member supports. Null if it is not connected.</summary>
     public int? SupportedLevel { get; init; }
@@ -163,7 +163,7 @@ internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArr
         if (expectsReply) _awaited.Add(member.Member.Id);
     }
 
-    public void AddAnswer(MemberId from, NodeSummary summary)
+    public void AddAnswer(MemberId from, PeerSummary summary)
     {
         if (!_awaited.Remove(from)) return;
         var at = _members.FindIndex(member => member.Member.Id == from);

@@ -1,9 +1,9 @@
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Members;
 
 /// <summary>Reports a problem while the store is near one of its quotas.</summary>
-internal sealed class QuotaWarnings(NodeSetup node)
+internal sealed class QuotaWarnings(Replica node)
 {
     private const double WarningRatio = 0.9;
 

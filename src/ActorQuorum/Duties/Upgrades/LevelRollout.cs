@@ -1,10 +1,10 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Upgrades;
@@ -15,7 +15,7 @@ namespace ActorQuorum.Duties.Upgrades;
 /// </summary>
 internal sealed class LevelRollout(DutyContext context) : IDuty
 {
-    private readonly NodeSetup _node = context.Node;
+    private readonly Replica _node = context.Node;
     private readonly CommandSet _commands = context.Node.Store.Commands;
     private readonly HashSet<MemberId> _loggedAsOlder = [];
     private (long Term, int Level) _proposed;

@@ -1,7 +1,7 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -16,13 +16,13 @@ internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, Answ
     : TaskCompletionSource<LocalAnswer>(batches is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None),
         IReplyTo, IDisposable
 {
-    private (NodeActors Actors, Request Request) _sent;
+    private (RaftActors Actors, Request Request) _sent;
     private CancellationTokenRegistration _cancellation;
     private int _takenBytes;
 
     public LinkedListNode<LocalRequest>? ListNode { get; set; }
 
-    public void Send(Request request, NodeActors actors, CancellationToken cancellationToken)
+    public void Send(Request request, RaftActors actors, CancellationToken cancellationToken)
     {
         _sent = (actors, request);
         actors.Submit(request);

@@ -1,4 +1,4 @@
-using ActorQuorum.NodeState;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -9,13 +9,13 @@ internal sealed class StartWatch
 
     private readonly TaskCompletionSource _replayed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public StartWatch(NodeInstance instance, TimeProvider time) => _ = RunAsync(instance, time);
+    public StartWatch(RaftInstance instance, TimeProvider time) => _ = RunAsync(instance, time);
 
     /// <summary>Completes when a long replay has ended, or cannot go on without other members. It never faults.</summary>
     public Task Replayed => _replayed.Task;
 
     /// <summary>A follower knows the commit index only as far as its own log reaches, so it asks the leader.</summary>
-    private static async Task<long> AskForCommitIndexAsync(NodeInstance instance)
+    private static async Task<long> AskForCommitIndexAsync(RaftInstance instance)
     {
         var core = instance.Actors.View.Core;
         if (core.Role == Role.Leader) return core.CommitIndex;
@@ -30,10 +30,10 @@ internal sealed class StartWatch
         }
     }
 
-    private async Task RunAsync(NodeInstance instance, TimeProvider time)
+    private async Task RunAsync(RaftInstance instance, TimeProvider time)
     {
         var (view, startedAt) = (instance.Actors.View, time.GetTimestamp());
-        var progress = new StartProgress(instance.Actors.Setup, instance.IsLongReplay);
+        var progress = new StartProgress(instance.Actors.Replica, instance.IsLongReplay);
         try
         {
             while (!view.IsStopping && !instance.HasEnded)

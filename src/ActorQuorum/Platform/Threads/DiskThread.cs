@@ -10,7 +10,7 @@ internal interface IDiskThread
 /// <summary>A thread that writes and flushes, so that no actor waits for the disk.</summary>
 internal sealed class DiskThread : IDiskThread, IDisposable
 {
-    private readonly NodeLifetime _lifetime;
+    private readonly ActorLifetime _lifetime;
     private readonly Thread _thread;
 
     /// <summary>Signals a new job. A SemaphoreSlim would spin before blocking, which wastes CPU time on long waits.</summary>
@@ -18,7 +18,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
     private (Action Write, Action Flush, Action Done) _job;
     private volatile bool _isDisposed;
 
-    public DiskThread(NodeLifetime lifetime, string name)
+    public DiskThread(ActorLifetime lifetime, string name)
     {
         _lifetime = lifetime;
         _thread = new Thread(Work) { IsBackground = true, Name = $"actorquorum {name}" };

@@ -38,7 +38,7 @@ internal static partial class MessageEncoding
             WriteDurations = { summary.WriteDurations.Select(count => (ulong)count) },
             FlushDurations = { summary.FlushDurations.Select(count => (ulong)count) },
             Elections = { summary.Elections.Select(ToWire) },
-            Problems = { summary.Problems.Take(NodeSummary.MaxProblems).Select(ToWire) },
+            Problems = { summary.Problems.Take(PeerSummary.MaxProblems).Select(ToWire) },
         };
     }
 
@@ -51,7 +51,7 @@ internal static partial class MessageEncoding
         new(MemberId.None, Shorten(m.Kind), Shorten(m.Description), Shorten(m.Remedy)) { IsWarning = m.IsWarning };
 
     private static string Shorten(string text) =>
-        text.Length <= NodeSummary.MaxProblemLength ? text : text[..(NodeSummary.MaxProblemLength - 1)] + "…";
+        text.Length <= PeerSummary.MaxProblemLength ? text : text[..(PeerSummary.MaxProblemLength - 1)] + "…";
 
     private static Wire.Election ToWire(ElectionRecord election) => new()
     {
@@ -65,12 +65,12 @@ internal static partial class MessageEncoding
 
     private static SummaryReply FromWire(Wire.SummaryReply m)
     {
-        if (m.Version.Length > NodeSummary.MaxVersionLength)
+        if (m.Version.Length > PeerSummary.MaxVersionLength)
             throw new MalformedMessageException(
-                $"a version has {m.Version.Length} characters, but the limit is {NodeSummary.MaxVersionLength}");
-        if (m.Elections.Count > NodeSummary.MaxElections)
+                $"a version has {m.Version.Length} characters, but the limit is {PeerSummary.MaxVersionLength}");
+        if (m.Elections.Count > PeerSummary.MaxElections)
             throw new MalformedMessageException(
-                $"a summary has {m.Elections.Count} elections, but the limit is {NodeSummary.MaxElections}");
+                $"a summary has {m.Elections.Count} elections, but the limit is {PeerSummary.MaxElections}");
         return new(Number(m.Number), new()
         {
             Version = m.Version,
@@ -93,7 +93,7 @@ internal static partial class MessageEncoding
             WriteDurations = Durations(m.WriteDurations),
             FlushDurations = Durations(m.FlushDurations),
             Elections = [.. m.Elections.Select(FromWire)],
-            Problems = [.. m.Problems.Take(NodeSummary.MaxProblems).Select(FromWire)],
+            Problems = [.. m.Problems.Take(PeerSummary.MaxProblems).Select(FromWire)],
         });
     }
 

@@ -99,7 +99,7 @@ internal sealed record DigestMismatch(long Number) : PeerMessage;
 /// <summary>Asks a member for its status, for display to operators.</summary>
 internal sealed record SummaryRequest(long Number) : PeerMessage;
 
-internal sealed record SummaryReply(long Number, NodeSummary Summary) : PeerMessage;
+internal sealed record SummaryReply(long Number, PeerSummary Summary) : PeerMessage;
 
 /// <summary>Opens a connection to a member. The receiver's serializer consumes it, so no actor handles it.</summary>
 internal sealed record Greeting : PeerMessage

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Auth;
 

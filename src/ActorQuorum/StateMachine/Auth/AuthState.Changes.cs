@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Auth;
 

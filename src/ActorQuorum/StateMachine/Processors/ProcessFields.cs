@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Processors;

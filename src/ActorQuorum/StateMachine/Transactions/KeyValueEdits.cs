@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Transactions;
 

@@ -3,7 +3,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Transactions;
 

@@ -5,7 +5,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Writes;
 

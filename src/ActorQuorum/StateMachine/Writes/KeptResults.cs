@@ -1,6 +1,6 @@
 using System.Text;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Writes;
 

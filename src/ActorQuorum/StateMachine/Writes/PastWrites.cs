@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Writes;
 

@@ -5,11 +5,11 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Voting;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Replicas;
+using ActorQuorum.Tests.Replicas;
 using Akka.Actor;
 using Akka.TestKit;
 
@@ -24,17 +24,17 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
     private static readonly TimeSpan s_timeout = TimeSpan.FromMilliseconds(300);
     private static readonly Voter[] s_members = [new(new(1), 0xA), new(new(2), 0xB), new(new(3), 0xC)];
     private readonly ManualTime _time = new();
-    private readonly NodeLifetime _lifetime = new();
+    private readonly ActorLifetime _lifetime = new();
     private readonly TestProbe _node;
     private readonly TestProbe _others;
     private readonly IActorRef _election;
-    private readonly NodeSetup _setup;
+    private readonly Replica _setup;
 
     public ElectionActorTests()
         : base($"akka.test.single-expect-default = {Eventually.Deadline.TotalSeconds}s")
     {
         (_node, _others) = (CreateTestProbe("node"), CreateTestProbe("others"));
-        var context = new NodeContext(Sys, _time, _lifetime, _ => throw new NotSupportedException()) { Node = _node };
+        var context = new ActorHost(Sys, _time, _lifetime, _ => throw new NotSupportedException()) { Node = _node };
         var peers = new RaftPeers(message => _others.Tell(message));
         context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers));
         var options = new RaftOptions
@@ -43,7 +43,7 @@ public sealed class ElectionActorTests : Akka.TestKit.Xunit2.TestKit
             ElectionTimeout = s_timeout, Seed = 1,
         };
         var core = new RaftCore(options, new(new(1, MemberId.None, Proven: true, [.. s_members]), []), context.Now);
-        _setup = TestSetup.Create(peers);
+        _setup = TestReplica.Create(peers);
         context.Election = _election = ActorOfAsTestActorRef(() => new ElectionActor(context, _setup, core));
     }
 

@@ -2,9 +2,9 @@ using ActorQuorum.Actors;
 using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform.Threads;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Replicas;
+using ActorQuorum.Tests.Replicas;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Actors.Election;
@@ -18,7 +18,7 @@ public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
     private static readonly TimeSpan s_tick = TimeSpan.FromMilliseconds(30);
     private static readonly Voter[] s_voters = [new(new(1), 0xA), new(new(2), 0xB), new(new(3), 0xC)];
     private readonly ManualTime _time = new();
-    private readonly NodeLifetime _lifetime = new();
+    private readonly ActorLifetime _lifetime = new();
     private readonly Queue<RaftMessage> _network = [];
     private readonly Member[] _members;
 
@@ -61,7 +61,7 @@ public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
 
     private Member Start(Voter self)
     {
-        var context = new NodeContext(Sys, _time, _lifetime, _ => throw new NotSupportedException()) { Node = CreateTestProbe() };
+        var context = new ActorHost(Sys, _time, _lifetime, _ => throw new NotSupportedException()) { Node = CreateTestProbe() };
         var options = new RaftOptions
         {
             Self = self.Id, Incarnation = self.Incarnation, Members = [.. s_voters.Select(voter => voter.Id)],
@@ -69,13 +69,13 @@ public sealed class ElectionPartitionTests : Akka.TestKit.Xunit2.TestKit
         };
         var core = new RaftCore(options, new(new(1, MemberId.None, Proven: true, [.. s_voters]), []), context.Now);
         var peers = new RaftPeers(_network.Enqueue);
-        var node = TestSetup.Create(peers);
+        var node = TestReplica.Create(peers);
         context.Storage = ActorOfAsTestActorRef(() => new InstantStorage(context, peers));
         context.Election = ActorOfAsTestActorRef(() => new ElectionActor(context, node, core));
         return new(self.Id, context.Election, node.View);
     }
 
-    private sealed record Member(MemberId Id, IActorRef Election, NodeView View)
+    private sealed record Member(MemberId Id, IActorRef Election, ReplicaView View)
     {
         /// <summary>The last status that the ElectionActor published.</summary>
         public CoreStatus Status => View.Core;

@@ -6,7 +6,7 @@ using Akka.Actor;
 namespace ActorQuorum.Tests.Actors.Election;
 
 /// <summary>A storage actor whose writes complete immediately.</summary>
-internal sealed class InstantStorage(NodeContext context, IPeers peers) : UntypedActor
+internal sealed class InstantStorage(ActorHost context, IPeers peers) : UntypedActor
 {
     protected override void OnReceive(object message)
     {

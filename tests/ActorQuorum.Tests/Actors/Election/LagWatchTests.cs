@@ -1,14 +1,14 @@
 using ActorQuorum.Actors.Election;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.NodeState;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Replicas;
+using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Actors.Election;
 
 /// <summary>The leader commits 100 entries per second.</summary>
 public sealed class LagWatchTests
 {
-    private readonly NodeSetup _node = TestSetup.Create(new RecordedPeers());
+    private readonly Replica _node = TestReplica.Create(new RecordedPeers());
     private readonly Progress _follower = new(new(2), session: 1, nextIndex: 1, TimeSpan.Zero);
     private readonly LagWatch _watch;
     private int _second;

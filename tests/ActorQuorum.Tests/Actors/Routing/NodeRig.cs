@@ -5,15 +5,15 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Duties;
-using ActorQuorum.NodeState;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.Tests.NodeState;
+using ActorQuorum.Tests.Replicas;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Actors.Routing;
@@ -41,13 +41,13 @@ internal sealed class NodeRig
     {
         var store = new KeyValueStore(processors: new(
             processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
-        var options = TestSetup.Options with
+        var options = TestReplica.Options with
         {
             Election = new() { Timeout = SilenceTimeout },
             Log = new() { OvershootBytes = processors.Length == 0 ? 1000 : null },
             Limits = new() { PendingRequests = (int)MaxPending, PendingSizeBytes = MaxPendingBytes, TurnMessages = 8 },
         };
-        Node = TestSetup.Create(Peers, options, store, seed, memory: memory);
+        Node = TestReplica.Create(Peers, options, store, seed, memory: memory);
         Pending = new(Node) { MemberCount = 1 };
         _actor = _rig.Context.Start("node", () => new NodeActor(_rig.Context, Node, Pending));
     }
@@ -63,7 +63,7 @@ internal sealed class NodeRig
 
     public PendingRequests Pending { get; }
 
-    public NodeSetup Node { get; }
+    public Replica Node { get; }
 
     public RecordedPeers Peers { get; } = new();
 

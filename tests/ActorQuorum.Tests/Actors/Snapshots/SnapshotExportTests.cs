@@ -8,7 +8,7 @@ namespace ActorQuorum.Tests.Actors.Snapshots;
 public sealed class SnapshotExportTests
 {
     private const int MaxCallers = 16;
-    private readonly SnapshotActorRig _rig = new(reserveBytes: 1000);
+    private readonly UpkeepActorRig _rig = new(reserveBytes: 1000);
 
     [Fact]
     public void Waiting_callers_share_one_fresh_snapshot()
@@ -135,7 +135,7 @@ public sealed class SnapshotExportTests
         _rig.Advance(TimeSpan.FromSeconds(2));
         slow.Export.Aborted.IsCancellationRequested.ShouldBeFalse("the reserve is free");
         _rig.Disk.CapacityBytes--;
-        _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
+        _rig.Context.IsUpkeepBusy.ShouldBeTrue("otherwise no tick would arrive");
         _rig.Advance(TimeSpan.FromSeconds(2));
         slow.Export.Aborted.IsCancellationRequested.ShouldBeTrue();
     }
@@ -144,13 +144,13 @@ public sealed class SnapshotExportTests
     public void A_request_for_a_snapshot_times_out_on_an_empty_node()
     {
         var caller = RequestExport();
-        _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
+        _rig.Context.IsUpkeepBusy.ShouldBeTrue("otherwise no tick would arrive");
         _rig.Advance(TimeSpan.FromSeconds(9));
         caller.Error.ShouldBeNull();
         _rig.Advance(TimeSpan.FromSeconds(2));
         caller.Error.ShouldBe(QuorumError.TimedOut);
         caller.Message!.ShouldContain("n1 has not applied any entries yet");
-        _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
+        _rig.Context.IsUpkeepBusy.ShouldBeFalse();
     }
 
     [Fact]

@@ -4,7 +4,7 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
-using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;
+using static ActorQuorum.Tests.Actors.Snapshots.UpkeepActorRig;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
@@ -14,7 +14,7 @@ public sealed class SnapshotReceivingTests
 {
     private const ulong Transfer = 0xA;
     private const long ReserveBytes = 1000;
-    private readonly SnapshotActorRig _rig = new(ReserveBytes);
+    private readonly UpkeepActorRig _rig = new(ReserveBytes);
 
     [Theory]
     [InlineData(long.MaxValue)]
@@ -104,7 +104,7 @@ public sealed class SnapshotReceivingTests
     [Fact]
     public void A_snapshot_of_another_cluster_is_refused()
     {
-        var other = new SnapshotActorRig();
+        var other = new UpkeepActorRig();
         SnapshotRig.Write(other.Disk, "snapshots/a", SnapshotRig.Head(9, clusterId: 0xBAD), SnapshotRig.Store(9));
         var bytes = other.Disk.Bytes("snapshots/a");
         _rig.Ask(Second, Offer(bytes.Length));
@@ -149,12 +149,12 @@ public sealed class SnapshotReceivingTests
     {
         _rig.Ask(Second, Offer(100) with { Term = 9 });
         _rig.Ask(Second, Chunk(Transfer, 0, new byte[10]));
-        _rig.Context.AreSnapshotsBusy.ShouldBeTrue("otherwise no tick would arrive");
+        _rig.Context.IsUpkeepBusy.ShouldBeTrue("otherwise no tick would arrive");
         _rig.Advance(TimeSpan.FromSeconds(29));
         _rig.Ask(Third, Offer(50, Transfer + 1) with { Term = 8 }).Receipt
             .ShouldBe(SnapshotReceipt.Refused, "the first transfer has not timed out yet");
         _rig.Advance(TimeSpan.FromSeconds(2));
-        _rig.Context.AreSnapshotsBusy.ShouldBeFalse();
+        _rig.Context.IsUpkeepBusy.ShouldBeFalse();
         _rig.Log.Infos.ShouldContain(line =>
             line.Contains("is no longer receiving the snapshot", StringComparison.Ordinal)
             && line.Contains("10 of 100 bytes", StringComparison.Ordinal));
@@ -216,7 +216,7 @@ public sealed class SnapshotReceivingTests
         Should.Throw<IOException>(() => _rig.Receive(Second, Chunk(offer.Transfer, 0, bytes))).Message.ShouldContain("Flushing");
         _rig.Disk.Crash(CrashMode.ProcessOnly);
 
-        var next = new SnapshotActorRig(disk: _rig.Disk);
+        var next = new UpkeepActorRig(disk: _rig.Disk);
         next.Ask(Second, offer).Offset.ShouldBe(0);
         next.Ask(Second, Chunk(offer.Transfer, 0, bytes)).Receipt.ShouldBe(SnapshotReceipt.Arrived);
         next.Tell(new SnapshotDecided(SnapshotRig.Metadata(9)));
@@ -235,7 +235,7 @@ public sealed class SnapshotReceivingTests
         _rig.Ask(Third, Chunk(Transfer, 10, new byte[10])).Offset.ShouldBe(20);
     }
 
-    private static void ShouldHaveTheSnapshot(SnapshotActorRig rig)
+    private static void ShouldHaveTheSnapshot(UpkeepActorRig rig)
     {
         var store = new KeyValueStore();
         new SnapshotFiles(rig.Disk, SnapshotRig.Directory, SnapshotRig.ClusterId).Restore(store.BeginRestore, []).ShouldNotBeNull();

@@ -1,7 +1,7 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting.Messages;
-using static ActorQuorum.Tests.Actors.Snapshots.SnapshotActorRig;
+using static ActorQuorum.Tests.Actors.Snapshots.UpkeepActorRig;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 
@@ -9,7 +9,7 @@ namespace ActorQuorum.Tests.Actors.Snapshots;
 [Trait("Row", "RP-8")]
 public sealed class SnapshotSendingTests
 {
-    private readonly SnapshotActorRig _rig = new();
+    private readonly UpkeepActorRig _rig = new();
 
     [Fact]
     public void A_transfer_withdrawn_during_a_read_closes_its_file()

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.Node.Instances;

@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachine.Auth;

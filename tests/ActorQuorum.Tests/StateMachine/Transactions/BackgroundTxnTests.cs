@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Requests;
+using ActorQuorum.StateMachine.Operations;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine.Transactions;

@@ -1,4 +1,4 @@
-using ActorQuorum.Actors.Election.Priorities;
+using ActorQuorum.Actors.Election;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
@@ -28,7 +28,7 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
         var term = leader.Term;
 
         // A leader keeps a role that was handed to it for a while anyway.
-        cluster.RunFor(NodeFitness.HandOverHold + (leader.ElectionTimeout * StableTimeouts));
+        cluster.RunFor(LeaderFitness.HandOverHold + (leader.ElectionTimeout * StableTimeouts));
         if (cluster.Leader?.Term != term) throw Violation($"{leader.Name} has the highest priority, but has lost the leadership");
     }
 

@@ -1,0 +1,70 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Logging;
+using ActorQuorum.Configuration;
+using ActorQuorum.RoleScripting;
+using Serilog.Extensions.Logging;
+
+namespace ActorQuorum.Cli.Nodes;
+
+/// <summary>Runs a Raft node until it is asked to stop, or fails.</summary>
+internal static class RaftRun
+{
+    /// <returns>The exit code of the process.</returns>
+    public static async Task<int> RunAsync(NodeOptions options, bool debug, bool follow)
+    {
+        var service = new ServiceManager();
+        using var stop = new StopRequests(follow);
+        using var log = LogSetup.Create(options, debug);
+        using var loggers = new SerilogLoggerFactory(log);
+
+        using var starting = new CancellationTokenSource();
+        NodeProcess process;
+        try
+        {
+            var start = NodeProcess.StartAsync(options, loggers, service, starting.Token);
+
+            if (await Task.WhenAny(start, stop.Requested) != start)
+                await starting.CancelAsync();
+            process = await start;
+        }
+        catch (OperationCanceledException) when (starting.IsCancellationRequested)
+        {
+            return ExitCode.Ok;
+        }
+        catch (UnusableScriptException e)
+        {
+            throw new CommandFailedException(ExitCode.Usage, $"roles.{e.Message}", e);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(ExitCode.Failed, e.Message, e);
+        }
+
+        if (await process.WaitUntilServingAsync(options, service, stop.Requested)) service.ReportReady();
+        var first = await Task.WhenAny(stop.Requested, process.Completion);
+        service.ReportStopping();
+        if (first == stop.Requested)
+        {
+            await process.StopAsync(await stop.Requested, stop.RequestedAgain);
+            return process.Completion.IsFaulted ? await PrintStopReasonAsync(process) : ExitCode.Ok;
+        }
+
+        await process.WaitForScriptsAsync(stop.Requested);
+        return await PrintStopReasonAsync(process);
+    }
+
+    /// <summary>Prints why the node stopped by itself (fail-stop).</summary>
+    private static async Task<int> PrintStopReasonAsync(NodeProcess process)
+    {
+        try
+        {
+            await process.Completion;
+        }
+        catch (Exception e) when (e is not OperationCanceledException)
+        {
+            throw new CommandFailedException(ExitCode.Failed, $"the node stopped after an error: {e.Message}", e);
+        }
+
+        throw new CommandFailedException(ExitCode.Failed, "the node stopped unexpectedly.");
+    }
+}

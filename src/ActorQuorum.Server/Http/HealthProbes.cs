@@ -1,0 +1,130 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Replicas;
+using ActorQuorum.Server.Errors;
+using Google.Protobuf;
+using Microsoft.Extensions.Primitives;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>The health checks behind the HTTP pages and gRPC's health service. Each returns the problem, or null.</summary>
+internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
+{
+    // As in etcd, a health check fails if its test read takes longer than this.
+    private static readonly TimeSpan s_readTimeout = TimeSpan.FromSeconds(1);
+
+    public IReadOnlyList<MemberProblem> Problems => node.Status.Problems;
+
+    /// <summary>
+    /// etcd's health check: no alarm is active, the node is not in trouble, it has a leader, and a linearizable read succeeds. With
+    /// <paramref name="isSerializable"/>, only the node itself is checked. Supervisors use that form as a liveness probe, so it ignores
+    /// the <see cref="Problems"/>, which no restart solves.
+    /// </summary>
+    public async Task<string?> CheckHealthAsync(bool isSerializable, StringValues excludedAlarms, CancellationToken cancellationToken)
+    {
+        var alarms = await ReadAlarmsAsync(cancellationToken);
+        var alarm = alarms.Select(active => active.Alarm.ToString().ToUpperInvariant())
+            .FirstOrDefault(name => !excludedAlarms.Contains(name));
+        return alarm is not null ? $"ALARM {alarm}"
+            : node.Status.Trouble is not MemberTrouble.None and var trouble ? $"MEMBER {trouble}"
+            : !isSerializable && drain.Begun.IsCompleted ? "STOPPING"
+            : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
+            : !isSerializable && FindFailure(excludedAlarms) is { } failure ? failure
+            : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, cancellationToken) is { } error
+                ? $"RANGE ERROR:{error}"
+            : null;
+    }
+
+    /// <summary>If this check fails, the node should be restarted. It does not need a quorum.</summary>
+    public async Task<string?> CheckLivenessAsync(CancellationToken cancellationToken) =>
+        Describe("serializable_read", await ReadAsync(Consistency.Serializable, cancellationToken));
+
+    /// <summary>If this check fails, clients should use another member.</summary>
+    public async Task<string?> CheckReadinessAsync(CancellationToken cancellationToken)
+    {
+        if (drain.Begun.IsCompleted) return Describe("shutdown", "the node is stopping");
+        var alarms = await ReadAlarmsAsync(cancellationToken);
+        return alarms.Any(active => active.Alarm == AlarmType.Corrupt) ? Describe("data_corruption", "alarm activated: CORRUPT")
+            : Describe("member", node.Status.GetProblem())
+                ?? Describe("linearizable_read", await ReadAsync(Consistency.Linearizable, cancellationToken));
+    }
+
+    private static string? Describe(string check, string? error) => error is null ? null : $"{check} failed: {error}";
+
+    /// <summary>Returns this node's first problem that is more than a warning. Its kind is written like an alarm's name.</summary>
+    private string? FindFailure(StringValues excluded) => node.Status.GetOwnProblems().Where(problem => !problem.IsWarning)
+        .Select(problem => (Name: problem.Kind.ToUpperInvariant().Replace('-', '_'), problem.Description))
+        .Where(problem => !excluded.Contains(problem.Name)).Select(problem => $"{problem.Name} {problem.Description}").FirstOrDefault();
+
+    /// <summary>
+    /// Returns the alarms that affect this node's clients. Corruption on another member is ignored if this node still serves reads.
+    /// </summary>
+    private async Task<IEnumerable<AlarmMember>> ReadAlarmsAsync(CancellationToken cancellationToken)
+    {
+        var alarms = await node.ReadAlarmsAsync(cancellationToken);
+        if (!alarms.Any(alarm => alarm.Alarm == AlarmType.Corrupt)) return alarms;
+        try
+        {
+            var read = await node.QueryAsync(ReadProbe.Query, Consistency.Serializable, cancellationToken);
+            return read.IsSuccess
+                ? alarms.Where(alarm => alarm.Alarm != AlarmType.Corrupt || alarm.MemberID == node.Status.Self.Id.Value)
+                : alarms;
+        }
+        catch (QuorumException)
+        {
+            return alarms;
+        }
+    }
+
+    /// <summary>Reads a key as a test. Returns the error, or null.</summary>
+    private async Task<string?> ReadAsync(Consistency consistency, CancellationToken cancellationToken)
+    {
+        // A slow entry can delay even a serializable read, and a restart would only begin the replay again.
+        if (consistency == Consistency.Serializable && IServedNode.Of(node)?.Starting is not null) return null;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(s_readTimeout);
+        try
+        {
+            await node.QueryAsync(ReadProbe.Query, consistency, timeout.Token);
+            return null;
+        }
+        catch (QuorumException error)
+        {
+            return ErrorTable.ToStatus(error.Error).Detail;
+        }
+        catch (OperationCanceledException)
+        {
+            return ErrorTable.ToStatus(QuorumError.TimedOut).Detail;
+        }
+    }
+}
+
+/// <summary>A minimal query that counts one key. Run linearizably, it is a read barrier that brings this node up to date.</summary>
+internal static class ReadProbe
+{
+    public static ReadOnlyMemory<byte> Query { get; } =
+        Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
+}
+
+internal static class AlarmQuery
+{
+    private static readonly ReadOnlyMemory<byte> s_all = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
+
+    /// <summary>Returns the active alarms from this node's local state, or an empty list if the query fails.</summary>
+    /// <remarks>A node that replays its log reports none, because they may have ended long ago.</remarks>
+    public static async Task<IReadOnlyList<AlarmMember>> ReadAlarmsAsync(this IQuorumNode node, CancellationToken cancellationToken)
+    {
+        if (IServedNode.Of(node)?.Starting is not null) return [];
+        try
+        {
+            var result = await node.QueryAsync(s_all, Consistency.Serializable, cancellationToken);
+            return AlarmResponse.Parser.ParseFrom(result.Payload.Span).Alarms;
+        }
+        catch (QuorumException)
+        {
+            return [];
+        }
+    }
+}

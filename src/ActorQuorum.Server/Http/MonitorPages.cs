@@ -1,0 +1,87 @@
+using System.Buffers;
+using System.Text.Json;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Server.Metrics;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>etcd's HTTP endpoints for health, version and metrics.</summary>
+internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, AdminAddress? admin)
+{
+    /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>
+    public const string ApiVersion = "3.5.13";
+
+    /// <summary>The etcd version that all members support. Its patch number is always zero.</summary>
+    public const string ClusterVersion = "3.5.0";
+
+    public static IReadOnlyList<string> Paths { get; } = ["/health", "/livez", "/readyz", "/version", "/metrics"];
+
+    public Func<HttpContext, Task<HttpReply>>? Find(string path) => path switch
+    {
+        "/health" => HealthAsync,
+        "/livez" => LivezAsync,
+        "/readyz" => ReadyzAsync,
+        "/version" => VersionAsync,
+        "/metrics" => MetricsAsync,
+        _ => null,
+    };
+
+    public static HttpReply ToReply(string? problem) => problem is null
+        ? HttpReply.Text(StatusCodes.Status200OK, "ok\n")
+        : HttpReply.Text(StatusCodes.Status503ServiceUnavailable, $"[-]{problem}\n");
+
+    /// <summary>Without problems, the body is the same as etcd's.</summary>
+    public static HttpReply ToHealthReply(string? reason, IReadOnlyList<MemberProblem> problems)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body, HttpReply.JsonOptions))
+        {
+            json.WriteStartObject();
+            json.WriteString("health", reason is null ? "true" : "false");
+            json.WriteString("reason", reason ?? "");
+            if (problems.Count > 0) WriteProblems(json, problems);
+            json.WriteEndObject();
+        }
+
+        return new(reason is null ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable, HttpReply.Json, body.WrittenMemory);
+    }
+
+    private static void WriteProblems(Utf8JsonWriter json, IReadOnlyList<MemberProblem> problems)
+    {
+        json.WriteStartArray("problems");
+        foreach (var problem in problems)
+        {
+            json.WriteStartObject();
+            json.WriteString("member", $"{problem.Member.Value:x}");
+            json.WriteString("kind", problem.Kind);
+            json.WriteString("description", problem.Description);
+            json.WriteString("remedy", problem.Remedy);
+            json.WriteBoolean("warning", problem.IsWarning);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    private async Task<HttpReply> HealthAsync(HttpContext context)
+    {
+        var query = context.Request.Query;
+        var reason = await probes.CheckHealthAsync(query["serializable"] == "true", query["exclude"], context.RequestAborted);
+        return ToHealthReply(reason, probes.Problems);
+    }
+
+    private async Task<HttpReply> LivezAsync(HttpContext context) => ToReply(await probes.CheckLivenessAsync(context.RequestAborted));
+
+    private async Task<HttpReply> ReadyzAsync(HttpContext context) => ToReply(await probes.CheckReadinessAsync(context.RequestAborted));
+
+    private Task<HttpReply> MetricsAsync(HttpContext context) => Task.FromResult(admin is null || admin.IsUsedBy(context.Connection)
+        ? HttpReply.Text(StatusCodes.Status200OK, PrometheusText.Write(metrics.Collect())) with { ContentType = PrometheusText.ContentType }
+        : HttpReply.Text(
+            StatusCodes.Status404NotFound,
+            "This node serves metrics at another address: see server.admin-address in its configuration.\n"));
+
+    private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.JsonText(
+        StatusCodes.Status200OK,
+        $$"""{"etcdserver":"{{ApiVersion}}","etcdcluster":"{{ClusterVersion}}"}"""));
+}

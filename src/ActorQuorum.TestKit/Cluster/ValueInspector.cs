@@ -1,0 +1,86 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.TestKit.Cluster;
+
+/// <summary>Inspects the value files of a node. It bypasses the cache and reports no damage, so the node does not notice it.</summary>
+internal sealed class ValueInspector(SimulatedNode node)
+{
+    /// <summary>The garbage that may remain even in an empty store, as a fraction of a file.</summary>
+    private const int FileDivisor = 16;
+
+    private readonly HashSet<int> _damagedFiles = [];
+
+    /// <summary>Null if the node has no process or no disk.</summary>
+    public ValueStore? Store => node.Actors?.View.Values;
+
+    /// <summary>Whether a fault has ever damaged one of the node's value files.</summary>
+    public bool WasDamaged => _damagedFiles.Count > 0;
+
+    /// <summary>Whether the node may need a copy of a value from another member, now or after a restart.</summary>
+    public bool HasDamage => WasDamaged && (!node.IsRunning || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
+
+    /// <summary>The versions in the published state whose values are in files.</summary>
+    public IEnumerable<KeyVersion> Stored
+    {
+        get
+        {
+            foreach (var slot in node.Actors!.View.State.View.Index.All())
+                for (var version = slot.Newest; version is not null; version = version.Older)
+                    if (version.Reference is not null)
+                        yield return version;
+        }
+    }
+
+    private IEnumerable<KeyVersion> Unreadable => Stored.Where(version => !IsReadable(Store!, version.Reference!.Value));
+
+    public void RecordDamage(string path) => _damagedFiles.Add(ValueFiles.ParseNumber(Path.GetFileName(path))!.Value);
+
+    public bool WasDamagedAt(long location) => _damagedFiles.Contains(ValueFiles.GetNumber(location));
+
+    /// <summary>Opens the value files a second time. The caller must dispose the store.</summary>
+    public ValueStore Open() => new(node.Disk, node.ValueDirectory, new());
+
+    /// <summary>Returns the location of a snapshot's value that the disk lacks, or null. Injected damage comes last.</summary>
+    public long? FindUnreadable(SnapshotFile? snapshot)
+    {
+        if (snapshot?.References is not { } references) return null;
+        using var values = Open();
+        using var file = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: false);
+        var (reader, found) = (new ReferenceReader(file, values), (long?)null);
+        while (reader.References.StateBytes < references.StateBytes)
+        {
+            reader.ReadRun(out var reference);
+            if (reference is not { } value || (values.Files.Open(value.Location, value.Length) && IsReadable(values, value))) continue;
+            if (!WasDamagedAt(value.Location)) return value.Location;
+            found = value.Location;
+        }
+
+        return found;
+    }
+
+    /// <summary>Describes why the files of a running node are not yet as they must be after the faults, or returns null.</summary>
+    public string? FindProblem()
+    {
+        if (Store is not { } store) return null;
+        if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
+
+        // A compacted value that is kept for a slow watch cannot be healed, so its file stays.
+        var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
+        var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
+        var usedBytes = Stored.Sum(version => version.ValueLength);
+        return sizeBytes > (2 * usedBytes) + (store.Options.FileBytes / FileDivisor)
+            ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
+            : null;
+    }
+
+    private static bool IsReadable(ValueStore store, ValueReference value) =>
+        store.Files.Read(value.Location, value.Crc, new byte[value.Length]) is null;
+
+    private long? FindUnreadable() => Unreadable.FirstOrDefault(IsInUse)?.Reference!.Value.Location;
+
+    private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
+        && (version.ModRevision > view.Compacted
+            || (view.Index.TryFind(version.Key, view.Compacted, out var oldest) && oldest.Newest == version));
+}

@@ -1,0 +1,31 @@
+namespace ActorQuorum.TestKit.Processes;
+
+internal sealed class ProcessTimer(Action callback, SimulatedProcess process, TimeSpan firstPeriod) : ITimer
+{
+    private TimeSpan _period = firstPeriod;
+    private int _version;
+
+    public bool Change(TimeSpan dueTime, TimeSpan period)
+    {
+        _period = period;
+        var version = ++_version;
+        if (dueTime != Timeout.InfiniteTimeSpan) FireAfter(dueTime, version);
+        return true;
+    }
+
+    public void Dispose() => _version++;
+
+    public ValueTask DisposeAsync()
+    {
+        Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private void FireAfter(TimeSpan delay, int version) => process.After(process.Clock.ToVirtual(delay), () =>
+    {
+        if (version != _version) return;
+        process.Trace(TraceKind.Timer);
+        callback();
+        if (_period > TimeSpan.Zero) FireAfter(_period, version);
+    });
+}

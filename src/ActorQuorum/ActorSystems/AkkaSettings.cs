@@ -1,0 +1,125 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Configuration;
+using Akka.Configuration;
+using ConfigurationException = ActorQuorum.Configuration.ConfigurationException;
+
+namespace ActorQuorum.Hosting;
+
+/// <summary>Builds the Akka settings of a node from the <c>akka { }</c> section, the options and <c>NodeSystem.conf</c>.</summary>
+internal static class AkkaSettings
+{
+    /// <summary>Room for the actor's path and Akka's envelopes around a message of <c>limits.frame-size</c>.</summary>
+    public const int EnvelopeBytes = 64 << 10;
+
+    // A connection's send queue must fit in a single array.
+    private const long SendQueueLimitBytes = 1L << 30;
+
+    private const string DotNetty = "akka.remote.dot-netty.tcp";
+
+    private static readonly string[] FixedSettings =
+    [
+        "akka.actor.provider", "akka.stdout-logger-class", "akka.remote.untrusted-mode", "akka.remote.trusted-selection-paths",
+        "akka.remote.use-passive-connections", "akka.actor.serializers.actorquorum",
+        "akka.actor.serializers.json", "akka.actor.serializers.proto", "akka.actor.serializers.daemon-create",
+        "akka.actor.serializers.bytes", "akka.actor.serializers.akka-containers", "akka.actor.serializers.akka-misc",
+        "akka.actor.serializers.primitive", "akka.actor.serializers.akka-system-msg",
+    ];
+
+    private static readonly string[] Dispatchers =
+        [.. new[] { "node", "election", "storage", "snapshots", "clock", "remote" }.Select(GetDispatcher)];
+
+    /// <summary>Returns the path of an actor's dispatcher in <c>NodeSystem.conf</c>.</summary>
+    public static string GetDispatcher(string actor) => $"akka.actorquorum.{actor}";
+
+    /// <summary>
+    /// Combines the settings. The user's settings override those derived from the node, which override the defaults.
+    /// </summary>
+    public static Config Create(NodeSystemOptions options)
+    {
+        var text = new StringBuilder();
+        AppendSocket(text, options);
+        AppendRuntime(text, options);
+        var nodeSettings = ConfigurationFactory.ParseString(text.ToString()).WithFallback(AkkaDefaults.Settings);
+        var settings = (options.Akka ?? Config.Empty).WithFallback(nodeSettings);
+
+        // Akka starts the stdout logger first and gives it a separate log level. Keep the two levels equal.
+        return ConfigurationFactory.ParseString($"akka.stdout-loglevel = {settings.GetString("akka.loglevel")}").WithFallback(settings);
+    }
+
+    /// <summary>The error has no file or line, because Akka's settings do not record their origin.</summary>
+    public static ConfigurationException CreateError(string problem, Exception? cause = null) =>
+        new("the akka section", line: 0, problem, cause);
+
+    /// <summary>Rejects settings that would break a node, such as letting Akka drop messages or create types that a sender names.</summary>
+    public static void Check(Config settings, LimitOptions limits)
+    {
+        foreach (var path in FixedSettings)
+        {
+            var (actual, expected) = (settings.GetValue(path).ToString(), AkkaDefaults.Settings.GetValue(path).ToString());
+            if (actual == expected) continue;
+            throw CreateError($"{path} must be {expected}, but is {actual}: remove this setting.");
+        }
+
+        if (settings.GetBoolean("akka.actor.serialize-messages"))
+            throw CreateError("akka.actor.serialize-messages must be off: messages inside a node have no serializer.");
+
+        // Akka.NET users know this setting. Ignoring it would leave the connections unencrypted.
+        if (settings.GetBoolean($"{DotNetty}.enable-ssl") && !settings.GetStringList("akka.remote.enabled-transports").Contains(DotNetty))
+            throw CreateError($"{DotNetty}.enable-ssl has no effect, because nodes do not use DotNetty: set akka.remote.socket.tls.");
+
+        var neededBytes = (long)limits.FrameSizeBytes + EnvelopeBytes;
+        foreach (var transport in settings.GetStringList("akka.remote.enabled-transports", []))
+        {
+            // Akka drops larger messages. A transport without this setting has no limit.
+            var path = $"{transport}.maximum-frame-size";
+            if (!settings.HasPath(path) || settings.GetByteSize(path) >= neededBytes) continue;
+            throw CreateError($"{path} must be at least {neededBytes} bytes: limits.frame-size and {EnvelopeBytes} for the envelope.");
+        }
+    }
+
+    private static void AppendSocket(StringBuilder text, NodeSystemOptions options)
+    {
+        text.AppendLine(
+            CultureInfo.InvariantCulture,
+            $$"""
+            akka.remote.socket {
+              hostname = "{{options.Address.Host}}"
+              port = {{options.Address.Port}}
+              maximum-frame-size = {{options.Limits.FrameSizeBytes + EnvelopeBytes}}b
+              send-queue = {{SendQueueBytes(options.Limits)}}b
+              insecure = {{(options.IsInsecure ? "on" : "off")}}
+            }
+            """);
+        if (options.Listen is not { } listen) return;
+        text.AppendLine(
+            CultureInfo.InvariantCulture, $"akka.remote.socket {{ bind-hostname = \"{listen.Host}\", bind-port = {listen.Port} }}");
+    }
+
+    /// <summary>
+    /// Sizes the queue for the most that the actors can send in one pass of the event loop: a leader's full append window, or all
+    /// requests that a follower forwards to a new leader. One extra frame leaves room for other messages.
+    /// </summary>
+    private static long SendQueueBytes(LimitOptions limits)
+    {
+        // The last entry of an AppendEntries can push it past append-size.
+        var appendBytes = (long)limits.AppendSizeBytes + limits.RequestSizeBytes + EnvelopeBytes;
+        var passBytes = Math.Max(limits.AppendWindow * appendBytes, limits.PendingSizeBytes);
+        return Math.Min(passBytes + limits.FrameSizeBytes + EnvelopeBytes, SendQueueLimitBytes);
+    }
+
+    private static void AppendRuntime(StringBuilder text, NodeSystemOptions options)
+    {
+        if (options.Runtime == NodeRuntime.Pool)
+        {
+            foreach (var dispatcher in Dispatchers.Append("akka.actor.default-dispatcher").Append("akka.actor.internal-dispatcher"))
+                text.AppendLine(CultureInfo.InvariantCulture, $"{dispatcher}.executor = thread-pool-executor");
+            return;
+        }
+
+        var separate = options.Runtime == NodeRuntime.Threads ? Dispatchers : options.HasStorageThread ? [GetDispatcher("storage")] : [];
+        foreach (var dispatcher in separate)
+            text.AppendLine(
+                CultureInfo.InvariantCulture, $"{dispatcher}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\"");
+    }
+}

@@ -1,0 +1,243 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Decides when the leader hands over to a member with a higher priority (dissertation §3.10; docs/internals/protocols.md, "Priorities").
+/// Each member states only its own priority, and the leadership moves only upwards, so different configuration files cause no circle.
+/// </summary>
+/// <remarks>
+/// Each member judges its own <see cref="LeaderFitness"/>. The leader's <see cref="SuccessorWatch"/> tracks since when each follower has
+/// been ready, and <see cref="HandOverBackoff"/> makes a member wait longer after each failure. Only the ElectionActor calls them.
+/// </remarks>
+internal sealed class PriorityHandOver(Replica node, RaftCore core)
+{
+    /// <summary>How long a member must be ready without a break, in election timeouts. Each failure doubles this time.</summary>
+    private const int ReadyTimeouts = 10;
+
+    /// <summary>A leader with priority 0 waits only this many heartbeats, so that it hears from all followers before it chooses.</summary>
+    private const int ReadyHeartbeats = 2;
+
+    /// <summary>The time for a hand-over, in election timeouts: one for the transfer, and two for the election.</summary>
+    private const int AttemptTimeouts = 3;
+
+    private readonly ElectionOptions _options = node.Options.Election;
+    private readonly HandOverBackoff _backoff = new();
+    private SuccessorWatch? _watch;
+    private (MemberId Successor, TimeSpan Deadline)? _attempt;
+    private long _handedOverInTerm;
+
+    public void OnRoleChange(RoleChange change)
+    {
+        if (change.Cause == RoleCause.HandedOver) _handedOverInTerm = change.Term;
+    }
+
+    public void OnConnectionLost(MemberId member) => _watch?.RecordAbsence(member);
+
+    public void OnLeaderHeard(Heartbeat heartbeat, TimeSpan now)
+    {
+        _backoff.RecordLeader(heartbeat.From, heartbeat.Priority, now);
+        if (heartbeat.From == _attempt?.Successor) _attempt = null;
+    }
+
+    /// <summary>Returns the hand-over to start now, or null.</summary>
+    public HandOver? Tick(TimeSpan now)
+    {
+        if (_attempt is var (failed, deadline) && now >= deadline) GiveUp(failed, now);
+        if (core.Role != Role.Leader) return null;
+        _backoff.RecordLeader(core.Self, _options.Priority, now);
+        if (_watch is null || _watch.Term != core.Term) _watch = new(node, core, now);
+        _watch.Update(now);
+
+        // A hand-over would leave the caller of a membership change without an answer.
+        var isChangingMembers = core.Membership.IsJoint || core.MembershipIndex > core.CommitIndex;
+        if (_attempt is not null || isChangingMembers || Choose(_watch, now) is not { } successor) return null;
+        node.ElectionLogger.LogInformation(
+            "{Node} is handing over to {Successor}, which has a higher election.priority ({Higher} instead of {Priority})",
+            node.Name, node.NameOf(successor.Id), successor.Priority, _options.Priority);
+        _attempt = (successor.Id, now + _options.Timeout * AttemptTimeouts);
+        return new(successor.Id);
+    }
+
+    /// <summary>
+    /// Waits for the best member that is ready, so that the leadership moves only once. A member that has failed before does not make
+    /// the others wait.
+    /// </summary>
+    private Progress? Choose(SuccessorWatch watch, TimeSpan now)
+    {
+        (Progress? Follower, bool IsDue) best = default;
+        foreach (var follower in core.Followers)
+        {
+            if (watch.GetReadySince(follower.Id) is not { } since) continue;
+            var failures = _backoff.CountFailures(follower.Id, now);
+            var isDue = now - since >= GetWait(failures) && !IsHeld(watch, follower.Id, now);
+            if (!isDue && failures > 0) continue;
+            if (best.Follower is null || (follower.Priority, isDue).CompareTo((best.Follower.Priority, best.IsDue)) > 0)
+                best = (follower, isDue);
+        }
+
+        return best.IsDue ? best.Follower : null;
+    }
+
+    private TimeSpan GetWait(int failures) =>
+        _options.Priority == 0 && failures == 0 ? _options.Heartbeat * ReadyHeartbeats : _options.Timeout * (ReadyTimeouts << failures);
+
+    /// <summary>
+    /// Whether this leader keeps a role that was handed to it, because an operator may have chosen it. A member that was absent in the
+    /// meantime need not wait: the hand-over probably prepared its restart.
+    /// </summary>
+    private bool IsHeld(SuccessorWatch watch, MemberId member, TimeSpan now) =>
+        _options.Priority > 0 && _handedOverInTerm == watch.Term && now - watch.Start < LeaderFitness.HandOverHold
+        && !watch.WasAbsent(member);
+
+    private void GiveUp(MemberId successor, TimeSpan now)
+    {
+        _attempt = null;
+        _backoff.RecordFailure(successor, now);
+        _watch?.Reset(successor);
+        node.ElectionLogger.LogWarning(
+            "{Successor} did not take over from {Node}. It must be healthy for {Seconds:0.#} s before the next attempt. "
+            + "Check its disk and network, or lower its election.priority",
+            node.NameOf(successor), node.Name, GetWait(_backoff.CountFailures(successor, now)).TotalSeconds);
+    }
+}
+
+/// <summary>Tracks, for one term of this leader, since when each follower with a higher priority has been ready to take over.</summary>
+internal sealed class SuccessorWatch(Replica node, RaftCore core, TimeSpan start)
+{
+    private readonly TimeSpan _timeout = node.Options.Election.Timeout;
+    private readonly TrailingIndex _appended = new(node.Options.Election.Timeout, core.Log.LastIndex);
+    private readonly Dictionary<MemberId, TimeSpan> _readySince = [];
+    private readonly HashSet<MemberId> _absentees = [];
+
+    public long Term { get; } = core.Term;
+
+    public TimeSpan Start => start;
+
+    /// <summary>Returns null if the member is not ready.</summary>
+    public TimeSpan? GetReadySince(MemberId member) => _readySince.TryGetValue(member, out var since) ? since : null;
+
+    /// <summary>Whether the member has been silent or disconnected in this term, as it is during a restart.</summary>
+    public bool WasAbsent(MemberId member) => _absentees.Contains(member);
+
+    public void RecordAbsence(MemberId member)
+    {
+        _absentees.Add(member);
+        Reset(member);
+    }
+
+    public void Reset(MemberId member) => _readySince.Remove(member);
+
+    public void Update(TimeSpan now)
+    {
+        _appended.Follow(core.Log.LastIndex, now);
+        foreach (var follower in core.Followers)
+        {
+            if (IsSilent(follower, now)) RecordAbsence(follower.Id);
+            else if (IsReady(follower, now)) _readySince.TryAdd(follower.Id, now);
+            else Reset(follower.Id);
+        }
+    }
+
+    private bool IsReady(Progress follower, TimeSpan now) =>
+        follower.Priority > node.Options.Election.Priority && IsVoting(follower) && follower.MatchIndex >= _appended.Value
+        && !LeaderFitness.HasAlarm(node.View, follower.Id) && IsFullyConnected(follower, now);
+
+    /// <summary>
+    /// Whether the follower reaches every voter that this leader reaches. A voter that is down therefore prevents nothing. A follower of
+    /// an older release cannot tell, and is trusted.
+    /// </summary>
+    private bool IsFullyConnected(Progress follower, TimeSpan now) =>
+        follower.LastReply?.Candidacy is not { Reaches: var reached }
+        || (reached.Contains(core.Self) && core.Followers.All(other =>
+            other == follower || !IsVoting(other) || IsSilent(other, now) || reached.Contains(other.Id)));
+
+    private bool IsVoting(Progress follower) => core.Membership.IsVoter(follower.Id) && core.CountsForQuorum(follower);
+
+    private bool IsSilent(Progress follower, TimeSpan now) => now - follower.LastHeard >= _timeout;
+}
+
+/// <summary>Decides whether this node could do a leader's work, as far as the Raft core cannot know it.</summary>
+internal sealed class LeaderFitness(Replica node)
+{
+    /// <summary>How long priorities do not undo a hand-over. This leaves an operator time to stop the former leader.</summary>
+    public static readonly TimeSpan HandOverHold = TimeSpan.FromMinutes(1);
+
+    /// <summary>Ends before the hold, so that this node is ready again when the next leader chooses.</summary>
+    private static readonly TimeSpan s_resignation = TimeSpan.FromSeconds(45);
+
+    private readonly TrailingIndex _committed = new(node.Options.Election.Timeout, first: 0);
+    private TimeSpan _declinesUntil;
+
+    public static bool HasAlarm(ReplicaView view, MemberId member) =>
+        view.State.View.Alarms is { IsEmpty: false } alarms
+        && alarms.Raised.Concat(alarms.Activated).Any(alarm => alarm.MemberId == member.Value);
+
+    /// <summary>Records that this leader was asked to hand over. It may be about to stop, so it does not ask for the role back.</summary>
+    public void Resign(TimeSpan now) => _declinesUntil = now + s_resignation;
+
+    public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
+    {
+        _committed.Follow(commitIndex, now);
+        return now >= _declinesUntil && appliedIndex >= _committed.Value
+            && node.View is { IsStopping: false, DiskSpace: DiskSpace.Enough } && !HasAlarm(node.View, node.Self);
+    }
+}
+
+/// <summary>
+/// Counts how often each member has failed to take or keep the leadership. Followers count too, because any of them may be the next
+/// leader. The counts are kept only in memory.
+/// </summary>
+internal sealed class HandOverBackoff
+{
+    private const int MaxFailures = 6;
+
+    /// <summary>A member that has led for this long has recovered. If it loses the role sooner, that counts as a failure.</summary>
+    private static readonly TimeSpan s_probation = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan s_memory = TimeSpan.FromHours(1);
+
+    private readonly Dictionary<MemberId, (int Count, TimeSpan At)> _failures = [];
+    private (MemberId Id, int Priority, TimeSpan Since, TimeSpan LastSeen) _leader;
+
+    public int CountFailures(MemberId member, TimeSpan now) =>
+        _failures.TryGetValue(member, out var failures) && now - failures.At < s_memory ? failures.Count : 0;
+
+    public void RecordFailure(MemberId member, TimeSpan now) =>
+        _failures[member] = (Math.Min(CountFailures(member, now) + 1, MaxFailures), now);
+
+    /// <summary>Records that a member is the leader now.</summary>
+    public void RecordLeader(MemberId leader, int priority, TimeSpan now)
+    {
+        if (leader == _leader.Id)
+        {
+            (_leader.Priority, _leader.LastSeen) = (priority, now);
+            return;
+        }
+
+        if (_leader.LastSeen - _leader.Since >= s_probation) _failures.Remove(_leader.Id);
+        else if (priority < _leader.Priority) RecordFailure(_leader.Id, now);
+        _leader = (leader, priority, now, now);
+    }
+}
+
+/// <summary>
+/// Follows a rising index with a delay of one to two periods. Whatever has not reached the delayed index is behind. Under load, a
+/// comparison with the current index would always fail.
+/// </summary>
+internal sealed class TrailingIndex(TimeSpan period, long first)
+{
+    private long _next = first;
+    private TimeSpan _nextAt;
+
+    public long Value { get; private set; } = first;
+
+    public void Follow(long index, TimeSpan now)
+    {
+        if (now >= _nextAt) (Value, _next, _nextAt) = (_next, index, now + period);
+    }
+}

@@ -1,0 +1,118 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Upkeep;
+
+/// <summary>
+/// Checks once a second that the node's files are still there (docs/internals/storage.md, "Files that go away"). It runs on the thread that
+/// deletes files, so it never mistakes the node's own work for a loss.
+/// </summary>
+internal sealed class FileWatch
+{
+    /// <summary>One check opens at most this many value files. The next one continues with the others.</summary>
+    private const int ValueFilesPerCheck = 64;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long the node continues without a snapshot, if it fails to write a new one.</summary>
+    private static readonly TimeSpan s_maxWithoutSnapshot = TimeSpan.FromSeconds(5);
+
+    private readonly ActorHost _context;
+    private readonly Replica _node;
+    private readonly UpkeepDisk _disk;
+    private readonly SnapshotTaker _taker;
+    private readonly DirectoryGuard _guard;
+    private readonly FileFingerprints _valueFiles;
+    private readonly Dictionary<string, string> _reported = [];
+    private (SnapshotFile File, FileFingerprints Prints)? _snapshot;
+    private (FileLostException Loss, TimeSpan At)? _lostSnapshot;
+    private int _nextValueFile;
+    private bool _isBusy;
+    private bool _isReplaying;
+
+    public FileWatch(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, DirectoryGuard guard)
+    {
+        (_context, _node, _disk, _taker, _guard, _valueFiles) = (context, node, disk, taker, guard, new(disk.Snapshots.Files));
+        context.Lifetime.Explain = failure => guard.Explain(failure, isAlone: node.View.Members.Count == 1);
+        context.UpkeepDueAt = TimeSpan.Zero;
+
+        // A node cannot tell its first start from one after its directory was emptied while it was stopped.
+        if (node is { Storage: { RecoveredIndex: 0, IsReset: false }, View.Members.Count: 1 })
+            node.StorageLogger.LogInformation(
+                "{Node} found no data in {Directory}, so it starts empty.", node.Name, node.Options.DataDirectory);
+    }
+
+    public void Continue()
+    {
+        if (_isBusy || _node.View.IsStopping || _context.Now < _context.UpkeepDueAt) return;
+        if (_disk.Snapshots.Newest is not null) _lostSnapshot = null;
+        if (_lostSnapshot is var (loss, at) && _taker.DraftIndex is null && _context.Now - at > s_maxWithoutSnapshot) throw loss;
+        (_isBusy, _context.UpkeepDueAt) = (true, _context.Now + s_period);
+        _disk.Run(Check, () => _isBusy = false);
+    }
+
+    private void Check()
+    {
+        foreach (var path in _guard.Check())
+            _node.StorageLogger.LogWarning("{Node} has written {Path} again, because it was deleted or changed.", _node.Name, path);
+        CheckSnapshot();
+        if (!_isReplaying && _node.Store.Values is { } values) CheckValueFiles(values);
+        _node.Storage.Checks.Save(_context.Time.GetUtcNow());
+    }
+
+    private void CheckSnapshot()
+    {
+        if (_disk.Snapshots.Newest is not { } newest) return;
+        if (!ReferenceEquals(_snapshot?.File, newest)) _snapshot = (newest, new(_disk.Snapshots.Files));
+        if (_snapshot!.Value.Prints.FindChange(newest.Path, newest.SizeBytes) is not { } change) return;
+        _node.StorageLogger.LogWarning("{Node} is taking a new snapshot, because {Path} {Change}.", _node.Name, newest.Path, change);
+        _lostSnapshot = (new(newest.Path, change), _context.Now);
+        _disk.Snapshots.Files.CreateDirectory(_disk.Snapshots.Directory);
+        _disk.Snapshots.Discard(newest);
+        _context.Storage.Tell(new SnapshotNeeded(newest.Header.Index));
+        _context.Storage.Tell(SnapshotRequested.Instance);
+    }
+
+    /// <summary>An open handle would hide the loss. Without it, the values count as damaged, and are healed like others.</summary>
+    private void CheckValueFiles(ValueStore values)
+    {
+        var files = values.Files.All.Where(file => !file.IsMissing && file.State != ValueFileState.Retired)
+            .Select(file => (File: file, Path: values.Files.GetPath(file.Number))).ToList();
+        _valueFiles.KeepOnly(files.Select(file => file.Path));
+        foreach (var path in _reported.Keys.Except(files.Select(file => file.Path)).ToList()) _reported.Remove(path);
+        for (var i = 0; i < Math.Min(files.Count, ValueFilesPerCheck); i++)
+        {
+            var (file, path) = files[_nextValueFile = (_nextValueFile + 1) % files.Count];
+            var change = file.Writing?.FindChange() ?? _valueFiles.FindChange(path, file.SizeBytes);
+            if (change is FileChange.Missing or FileChange.Truncated && TryReplay(file, change)) return;
+            if (change is not null && file.Writing is not null) values.Writer.Seal();
+            if (change == _reported.GetValueOrDefault(path)) continue;
+            values.Files.Reopen(file);
+            values.Damaged.Suspect(ValueFiles.ToLocation(file.Number, 0));
+            _reported.Remove(path);
+            if (change is null) continue;
+            _reported[path] = change;
+            _node.StorageLogger.LogWarning(
+                "{Node} found that {Path} {Change}. It will ask the other members for the damaged values.", _node.Name, path, change);
+        }
+    }
+
+    /// <summary>A sole member has nobody to ask. Its log still has the newest values, but only until the next snapshot.</summary>
+    private bool TryReplay(ValueFile file, string change)
+    {
+        var hasNewValues = file.Writing is not null || !_disk.Snapshots.RefersTo(file.Number);
+        if (!hasNewValues || _node is not { Reload: { } reload, View.Members.Count: 1 }) return false;
+        _node.StorageLogger.LogWarning(
+            "{Node} found that {Path} {Change}. It restarts, and writes the values since its last snapshot again from its log.",
+            _node.Name, _node.Store.Values!.Files.GetPath(file.Number), change);
+        _isReplaying = true;
+        reload();
+        return true;
+    }
+}

@@ -1,0 +1,55 @@
+using ActorQuorum.Core;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Upkeep;
+
+/// <summary>Hashes the state incrementally and at a limited rate, so that members can compare their states.</summary>
+internal sealed class StateHasher(ActorHost context, Replica node, UpkeepDisk disk)
+{
+    private readonly ByteRateLimiter _hashRate = new(node.SnapshotOptions.RateBytes);
+    private HashJob? _hashJob;
+
+    public bool IsBusy => _hashJob is not null;
+
+    public void Begin(HashState work)
+    {
+        if (_hashJob is { IsBusy: false } former) former.Scan.Dispose();
+        _hashJob = new(work, new(work.View, work.Request.Revision));
+    }
+
+    public void Continue()
+    {
+        if (_hashJob is not { IsBusy: false } job || !_hashRate.HasCapacity(context.Now)) return;
+        job.IsBusy = true;
+        var before = job.Scan.HashedBytes;
+        disk.Run(() => job.HasMore = job.Scan.Advance(UpkeepDisk.PieceBytes), () => OnPieceHashed(job, job.Scan.HashedBytes - before));
+    }
+
+    private void OnPieceHashed(HashJob job, long sizeBytes)
+    {
+        job.IsBusy = false;
+        _hashRate.Spend(sizeBytes);
+        if (job.HasMore && _hashJob == job) return;
+        if (_hashJob == job)
+        {
+            _hashJob = null;
+            context.Node.Tell(new StateHashed(job.Work.Requester, job.Work.Request.Number, job.Scan.Finish()));
+        }
+
+        job.Scan.Dispose();
+    }
+
+    private sealed class HashJob(HashState work, DigestScan scan)
+    {
+        public HashState Work => work;
+
+        public DigestScan Scan => scan;
+
+        public bool IsBusy { get; set; }
+
+        public bool HasMore { get; set; }
+    }
+}

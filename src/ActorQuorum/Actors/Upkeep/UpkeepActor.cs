@@ -1,0 +1,91 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Actors.Values;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Actors.Upkeep;
+
+/// <summary>
+/// Connects the classes that take, send, receive and export snapshots, hash the state, and keep the value files. They work on one disk
+/// thread. The core decides who needs a snapshot and whether a received one is installed. Its path and its dispatcher are called
+/// <c>snapshots</c>, because peers, metrics and settings use that name.
+/// </summary>
+internal sealed class UpkeepActor : TurnActor
+{
+    private readonly ActorHost _context;
+    private readonly UpkeepDisk _disk;
+    private readonly SnapshotTaker _taker;
+    private readonly SnapshotSender _sender;
+    private readonly SnapshotReceiver _receiver;
+    private readonly SnapshotExporter _exporter;
+    private readonly StateHasher _hasher;
+    private readonly ValueKeeper? _values;
+    private readonly FileWatch? _files;
+
+    public UpkeepActor(ActorHost context, Replica node)
+        : base(context, node.Options.Limits.TurnMessages)
+    {
+        _context = context;
+        _disk = new(context, node, () => _sender!.IsBusy || _exporter!.HasWaiting);
+        _taker = new(context, node, _disk);
+        _sender = new(context, node, _disk, _taker);
+        _receiver = new(context, node, _disk);
+        _exporter = new(context, node, _disk, _taker);
+        _hasher = new(context, node, _disk);
+        if (node.Store.Values is { } values) _values = new(context, node, _disk, _taker, values);
+        if (node.Storage.Guard is { } guard) _files = new(context, node, _disk, _taker, guard);
+        _taker.Placed += snapshot =>
+        {
+            _exporter.OnPlaced(snapshot);
+            _sender.BeginQueued();
+            _receiver.DeleteLeftovers();
+        };
+        _taker.Abandoned += why =>
+        {
+            _exporter.OnAbandoned(why);
+            _sender.FailQueued();
+        };
+    }
+
+    protected override void Handle(object message)
+    {
+        switch (message)
+        {
+            case TakeSnapshot(var capture, var metadata):
+                _taker.Begin(capture, metadata);
+                _exporter.OnDraftStarted();
+                break;
+            case SendSnapshot request: _sender.OnSendSnapshot(request); break;
+            case WithdrawSnapshot(var to): _sender.OnWithdrawn(to); break;
+            case FromPeer(var from, SnapshotProgress progress): _sender.OnProgress(from, progress); break;
+            case FromPeer(var from, SnapshotOffer offer): _receiver.OnOffer(from, offer); break;
+            case FromPeer(var from, SnapshotChunk chunk): _receiver.OnChunk(from, chunk); break;
+            case FromPeer(var from, SnapshotWanted(var index)): _sender.OnWanted(from, index); break;
+            case FromPeer { Message: ValueMessage } received: _values?.Handle(received); break;
+            case SnapshotDecided(var install): _receiver.OnSnapshotDecided(install); break;
+            case ExportSnapshot(var request): _exporter.OnExport(request); break;
+            case CancelExport(var request): _exporter.OnExportCancelled(request); break;
+            case ExportEnded(var export): _exporter.OnExportEnded(export); break;
+            case HashState work: _hasher.Begin(work); break;
+            case TrimLog(var trim): _disk.Run(trim); break;
+            case UpkeepDiskDone: _disk.OnJobCompleted(); break;
+            case NodeTick: break;
+            default: Unhandled(message); break;
+        }
+    }
+
+    protected override void EndTurn()
+    {
+        _files?.Continue();
+        if (!_receiver.HasDiscarded) _values?.Continue();
+        _taker.Continue();
+        _sender.Continue();
+        _hasher.Continue();
+        _receiver.Continue();
+        _exporter.Continue();
+        _context.IsUpkeepBusy = _taker.DraftIndex is not null || _sender.IsBusy || _hasher.IsBusy || _receiver.IsBusy
+            || _exporter.IsBusy || _values?.IsBusy == true;
+    }
+}

@@ -1,0 +1,72 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors;
+
+/// <summary>
+/// The snapshot files, and the thread that works on them. Jobs run one after another, apart from the log's flushes. Their continuations
+/// run in the UpkeepActor.
+/// </summary>
+/// <param name="context">The node's actors.</param>
+/// <param name="node">The node.</param>
+/// <param name="isNewestNeeded">Whether a transfer or an export is waiting for the newest snapshot.</param>
+internal sealed class UpkeepDisk(ActorHost context, Replica node, Func<bool> isNewestNeeded)
+{
+    /// <summary>The number of bytes that one job handles. This bounds how long other jobs have to wait.</summary>
+    public const int PieceBytes = 1 << 20;
+
+    /// <summary>The number of bytes between two flushes. This keeps each flush short, so the log's flush does not wait long.</summary>
+    public const int FlushBytes = 4 << 20;
+
+    private readonly IDiskThread _thread = context.StartDisk("snapshot-disk");
+    private readonly Queue<(Action Write, Action Flush, Action Then)> _waiting = new();
+    private Action? _then;
+
+    /// <summary>A node without a disk creates each snapshot on demand, in memory.</summary>
+    public SnapshotFiles Snapshots { get; } = node.Snapshots ?? new(new MemoryFiles(), "snapshots", node.Storage.ClusterId);
+
+    /// <summary>The most that one job writes of a snapshot without values.</summary>
+    public long IndexPieceBytes => Math.Min(PieceBytes, node.View.State.SizeBytes + (node.Store.Values?.New.SizeBytes ?? 0));
+
+    /// <summary>Writes, then flushes, then calls <paramref name="then"/> in the actor.</summary>
+    public void Run(Action write, Action flush, Action then)
+    {
+        _waiting.Enqueue((write, flush, then));
+        StartNext();
+    }
+
+    public void Run(Action work, Action? then = null) => Run(work, static () => { }, then ?? (static () => { }));
+
+    public void OnJobCompleted()
+    {
+        var then = _then;
+        _then = null;
+        then?.Invoke();
+        StartNext();
+    }
+
+    /// <summary>Runs in a job. Whether this many bytes can be written without using the space that is reserved for the log.</summary>
+    public bool HasRoom(long bytes) => LeavesFree(bytes, node.Options.Log.ReserveBytes);
+
+    public bool LeavesFree(long bytes, long reserveBytes) => Snapshots.Files.GetFreeBytes(Snapshots.Directory) - bytes >= reserveBytes;
+
+    public string DescribeDiskFull(string path) =>
+        $"the disk has no room for {path}, because {node.Options.Log.ReserveBytes} bytes are reserved for the log; free some space";
+
+    /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
+    public void CleanUp()
+    {
+        if (node.Snapshots is null && !isNewestNeeded()) Snapshots.DeleteNewest();
+        Run(Snapshots.DeleteOlder);
+    }
+
+    private void StartNext()
+    {
+        if (_then is not null || !_waiting.TryDequeue(out var job)) return;
+        _then = job.Then;
+        _thread.Run(job.Write, job.Flush, () => context.Upkeep.Tell(UpkeepDiskDone.Instance));
+    }
+}

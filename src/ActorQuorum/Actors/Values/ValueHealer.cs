@@ -1,0 +1,330 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Values;
+
+/// <summary>
+/// Replaces damaged values. It asks the other members in turn, one request at a time, and accepts only bytes with the checksum that this
+/// node's index has. If the state machine is blocked by a value that nobody has any more, it asks the leader for a snapshot instead.
+/// </summary>
+/// <remarks>
+/// <see cref="ValueDonor"/> answers on the other member. A value that is in use, and that every donor has refused, counts as lost:
+/// <see cref="LossReport"/> shows it as a problem. Its file is checked again later, because a member that has the value may return.
+/// </remarks>
+internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values)
+{
+    private const int MaxKeyBytes = 16 << 10;
+
+    private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after giving up on a value its file is checked again. A member that has the value may have returned.</summary>
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
+
+    private readonly DamageLog _log = new(context, node, values);
+    private readonly Dictionary<StoredValue, Attempt> _attempts = [];
+    private readonly Dictionary<int, long> _givenUp = [];
+    private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
+    private long _number = node.FirstNumber;
+    private (KeyVersion? Version, long Term) _handOver;
+    private bool _isWriting;
+    private TimeSpan _nextRetry;
+    private TimeSpan _nextEscape;
+
+    public void Continue()
+    {
+        if (values.Damaged.Lost.WantedSnapshotIndex is > 0 and var wanted && TryEscape()) AskForSnapshot(wanted, successor: default);
+        if (_givenUp.Count > 0 && context.Now >= _nextRetry)
+        {
+            foreach (var location in _givenUp.Values) values.Damaged.Suspect(location);
+            _givenUp.Clear();
+        }
+
+        if (_isWriting || values.Damaged.Count == 0 || context.Now - _request?.SentAt < s_replyTimeout) return;
+        _request = null;
+        var attempts = values.Damaged.List().ConvertAll(GetAttempt);
+        if (attempts.Exists(attempt => attempt.IsComplete)) Write(attempts.FindAll(attempt => attempt.IsComplete));
+        else Ask(attempts);
+    }
+
+    public void OnReply(MemberId from, ValueReply reply)
+    {
+        if (_request is not var (to, attempts, _) || (to, _number) != (from, reply.Number)) return;
+        _request = null;
+        foreach (var (attempt, piece) in attempts.Zip(reply.Pieces)) attempt.Add(from, piece);
+    }
+
+    private Attempt GetAttempt(StoredValue value)
+    {
+        if (_attempts.TryGetValue(value, out var attempt)) return attempt;
+        _attempts[value] = attempt = new((KeyVersion)value);
+        _log.Found(attempt.Version);
+
+        // The check reads past the cache, which may still have the right bytes.
+        var (reference, cached) = (value.Reference!.Value, new byte[value.ValueLength]);
+        if (values.TryReadCached(reference.Location, reference.Crc, cached)) attempt.Add(node.Self, new(cached, IsCompacted: false));
+        return attempt;
+    }
+
+    private void Ask(List<Attempt> attempts)
+    {
+        List<MemberId> others = [.. node.View.Members.Select(member => member.Id).Where(id => id != node.Self)];
+        var donors = others.FindAll(id => node.GetSupportedLevel(id) >= FeatureLevel.ValueFiles);
+        if (donors.Count == 0 && others.Count > 0)
+        {
+            // Members with an older release supply no values, but one of them can lead.
+            if (values.Blocking is not null && node.View.Core.Leader == node.Self && TryEscape()) context.Election.Tell(HandOver.Instance);
+            return;
+        }
+
+        foreach (var attempt in attempts.Where(attempt => donors.TrueForAll(attempt.RefusedBy.Contains))) GiveUp(attempt);
+        for (var i = 0; i < donors.Count; i++)
+        {
+            var (to, keyBytes) = (donors[(int)(++_number % donors.Count)], 0);
+            List<Attempt> batch =
+            [
+                .. attempts.Where(attempt => !attempt.RefusedBy.Contains(to)).Take(ValueMessage.MaxValues)
+                    .TakeWhile((attempt, at) => (keyBytes += attempt.Version.Key.Length) <= MaxKeyBytes || at == 0),
+            ];
+            if (batch.Count == 0 || !node.Peers.Send(to, new ValueRequest(_number, [.. batch.Select(attempt => attempt.Wanted)]))) continue;
+            _request = (to, batch, context.Now);
+            return;
+        }
+    }
+
+    /// <summary>If the disk has no room, the values are given up, and found again by the next check.</summary>
+    private void Write(List<Attempt> attempts)
+    {
+        (_isWriting, var isWritten) = (true, false);
+        var batch = attempts.ConvertAll(attempt => ((StoredValue)attempt.Version, attempt.Bytes));
+        disk.Run(() => isWritten = values.Writer.TryWrite(batch, caches: true), () =>
+        {
+            _isWriting = false;
+            foreach (var attempt in attempts) End(attempt, isWritten);
+            if (!isWritten) return;
+            _log.Healed();
+            context.Storage.Tell(ValuesMoved.Instance);
+        });
+    }
+
+    private void GiveUp(Attempt attempt)
+    {
+        var isBlocking = values.Blocking == attempt.Version;
+        var isStuck = isBlocking && values.Damaged.Lost.BlockedIndex > 0;
+        if (attempt.CompactedBy.IsNone && LostKey.IsInUse(node.View.State.View, attempt.Version))
+        {
+            values.Damaged.Lost.Add(attempt.Version);
+            _log.Lost(attempt.Version, isStuck);
+        }
+        else
+        {
+            values.Damaged.Lost.Remove(attempt.Version);
+        }
+
+        End(attempt, isHealed: false);
+        if (isStuck && attempt.CompactedBy.IsNone && attempt.RefusedBy.Count > 0) HandOverOnce(attempt.Version);
+        if (!isBlocking || attempt.CompactedBy.IsNone || !TryEscape()) return;
+
+        // Another member is past the entry that needs the value, so its state can replace this one.
+        AskForSnapshot(node.View.State.AppliedIndex + 1, attempt.CompactedBy);
+    }
+
+    /// <summary>Only a leader sends snapshots, so a leader hands over first.</summary>
+    private void AskForSnapshot(long index, MemberId successor)
+    {
+        var leader = node.View.Core.Leader;
+        if (leader == node.Self) context.Election.Tell(new HandOver(successor));
+        else if (node.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles) node.Peers.Send(leader, new SnapshotWanted(index));
+    }
+
+    /// <summary>
+    /// The others may have applied the entry before they lost the value too. A node gives up one term for a value,
+    /// so that members that are all blocked do not pass the leadership around forever.
+    /// </summary>
+    private void HandOverOnce(KeyVersion blocking)
+    {
+        var core = node.View.Core;
+        if (core.Leader != node.Self) return;
+        if (_handOver.Version != blocking) _handOver = (blocking, core.Term);
+        if (_handOver.Term == core.Term && TryEscape()) context.Election.Tell(HandOver.Instance);
+    }
+
+    /// <summary>Allows one attempt a second to get around a blocking value.</summary>
+    private bool TryEscape()
+    {
+        if (context.Now < _nextEscape) return false;
+        _nextEscape = context.Now + s_replyTimeout;
+        return true;
+    }
+
+    private void End(Attempt attempt, bool isHealed)
+    {
+        _attempts.Remove(attempt.Version);
+        if (isHealed) values.Damaged.Lost.Remove(attempt.Version);
+        values.Damaged.End(attempt.Version, isHealed);
+        if (isHealed) return;
+        if (_givenUp.Count == 0) _nextRetry = context.Now + s_retryPause;
+        var location = attempt.Version.Reference!.Value.Location;
+        _givenUp[ValueFiles.GetNumber(location)] = location;
+    }
+
+    /// <summary>The members' answers about one value. A large value arrives in pieces.</summary>
+    private sealed class Attempt(KeyVersion version)
+    {
+        private byte[] _bytes = [];
+        private int _filled;
+
+        public KeyVersion Version => version;
+
+        public HashSet<MemberId> RefusedBy { get; } = [];
+
+        public MemberId CompactedBy { get; private set; }
+
+        public bool IsComplete => _filled == version.ValueLength;
+
+        public ReadOnlyMemory<byte> Bytes => _bytes;
+
+        public WantedValue Wanted => new(version.Key, version.ModRevision, _filled);
+
+        public void Add(MemberId from, ValuePiece piece)
+        {
+            if (piece.IsCompacted) CompactedBy = from;
+            if (!piece.Bytes.IsEmpty && piece.Bytes.Length <= version.ValueLength - _filled)
+            {
+                if (_filled == 0) _bytes = new byte[version.ValueLength];
+                piece.Bytes.CopyTo(_bytes.AsMemory(_filled));
+                _filled += piece.Bytes.Length;
+                if (!IsComplete || Crc32C.Append(0, _bytes) == version.Crc) return;
+                _filled = 0;
+            }
+
+            RefusedBy.Add(from);
+        }
+    }
+}
+
+/// <summary>Supplies values to members whose copies are damaged. Each member has at most one request in progress.</summary>
+internal sealed class ValueDonor(Replica node, UpkeepDisk disk)
+{
+    /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
+    private const int MaxReplyBytes = 256 << 10;
+
+    private readonly HashSet<MemberId> _serving = [];
+
+    public void OnRequest(MemberId from, ValueRequest request)
+    {
+        if (!_serving.Add(from)) return;
+        List<ValuePiece> pieces = [];
+        disk.Run(() => Read(request, pieces), () =>
+        {
+            _serving.Remove(from);
+            node.Peers.Send(from, new ValueReply(request.Number, [.. pieces]));
+        });
+    }
+
+    private static ValuePiece Read(KeyValueView view, WantedValue wanted)
+    {
+        if (!view.Index.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
+            return new(default, IsCompacted: view.Revision >= wanted.Revision);
+        try
+        {
+            return new(found.Newest.Read(keeps: false)[Math.Min(wanted.Offset, found.Newest.ValueLength)..], IsCompacted: false);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return new(default, IsCompacted: failure.Problem == ValueProblem.Gone);
+        }
+    }
+
+    private void Read(ValueRequest request, List<ValuePiece> pieces)
+    {
+        var (view, roomBytes) = (node.View.State.View, Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 2));
+        foreach (var wanted in request.Values.TakeWhile(_ => roomBytes > 0))
+        {
+            var piece = Read(view, wanted);
+            pieces.Add(piece with { Bytes = piece.Bytes[..Math.Min(piece.Bytes.Length, roomBytes)] });
+            roomBytes -= piece.Bytes.Length;
+        }
+    }
+}
+
+/// <summary>Keeps <see cref="ProblemKind.LostValues"/> up to date. Anyone can read a problem, so it names no keys.</summary>
+internal sealed class LossReport(ActorHost context, Replica node, UpkeepDisk disk, LostValues lost)
+{
+    /// <summary>The list is pruned once a second, or less often so that no more values than this are visited in a second.</summary>
+    private const double ValuesPerSecond = 20_000;
+
+    private (int Count, bool IsBlocked) _shown;
+    private TimeSpan _nextPrune;
+    private bool _isPruning;
+
+    /// <summary>The command that lists this node's lost keys.</summary>
+    public static string GetCommand(Replica node) =>
+        $"aq give-up --endpoints {node.Options.Server.AdminAddress ?? node.View.Status.Self.ClientAddress}";
+
+    public void Continue()
+    {
+        if (_shown != (lost.Count, lost.BlockedIndex > 0)) Show();
+        if (_isPruning || lost.Count == 0 || context.Now < _nextPrune) return;
+        (_isPruning, _nextPrune) = (true, context.Now + TimeSpan.FromSeconds(Math.Max(1, lost.Count / ValuesPerSecond)));
+        disk.Run(() => lost.Prune(value => LostKey.IsInUse(node.View.State.View, value)), () => _isPruning = false);
+    }
+
+    private void Show()
+    {
+        var (count, isBlocked) = _shown = (lost.Count, lost.BlockedIndex > 0);
+        if (count == 0)
+        {
+            node.View.Problems.Clear(ProblemKind.LostValues);
+            return;
+        }
+
+        node.View.Problems.Set(new(
+            ProblemKind.LostValues,
+            $"{node.Name} has lost {count} {(count == 1 ? "value" : "values")} on its disk, and no member has supplied a copy. "
+            + (isBlocked ? "It applies no more writes, because the next one needs a lost value." : "Reads of these keys and backups fail."),
+            $"Start any member that is down. Otherwise restore a backup, or list the keys with `{GetCommand(node)}` and give them up "
+            + "by adding --all."));
+    }
+}
+
+/// <summary>Tells the operator about damaged values. Each kind of line appears at most once in ten seconds.</summary>
+internal sealed class DamageLog(ActorHost context, Replica node, ValueStore values)
+{
+    private readonly LogThrottle _throttle = new(context.Time, TimeSpan.FromSeconds(10));
+
+    public void Found(KeyVersion version)
+    {
+        if (!_throttle.Allows(nameof(Found))) return;
+        node.StorageLogger.LogWarning(
+            "{Node} has a damaged value in {Place}: key {Key}, revision {Revision}. It is asking the other members for it. Check the disk.",
+            node.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
+    }
+
+    public void Healed()
+    {
+        if (values.Damaged.Count > 0 || !_throttle.Allows(nameof(Healed))) return;
+        node.StorageLogger.LogInformation("{Node} has healed {Count} damaged values so far.", node.Name, values.Damaged.Totals.Healed);
+    }
+
+    public void Lost(KeyVersion version, bool isBlocking)
+    {
+        var effect = isBlocking
+            ? "The next write needs it, so the node applies no more writes."
+            : "Reads of it and backups fail.";
+        if (!_throttle.Allows(effect)) return;
+        node.StorageLogger.LogError(
+            "No member has supplied the damaged value of key {Key}, revision {Revision}, to {Node}. {Effect} "
+            + "Start any member that is down. Otherwise restore a backup, or give the value up: {Command} {Name}",
+            Describe(version), version.ModRevision, node.Name, effect, LossReport.GetCommand(node), Describe(version));
+    }
+
+    private static string Describe(KeyVersion version) => LostKey.GetName(version.Key);
+}

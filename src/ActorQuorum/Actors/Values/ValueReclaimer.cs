@@ -1,0 +1,115 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Index;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Values;
+
+/// <summary>
+/// Decides when to reclaim the space of compacted values, runs the <see cref="ReclaimPass"/> at a limited rate, and deletes the files that
+/// it has emptied once no snapshot refers to them.
+/// </summary>
+internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, ValueStore values)
+{
+    /// <summary>Each start of the node leaves a small file. This many of them are merged.</summary>
+    private const int MaxSmallFiles = 16;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(10);
+
+    private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
+    private ReclaimPass? _pass;
+    private bool _isBusy;
+    private TimeSpan _nextLook;
+    private TimeSpan _nextPass;
+
+    /// <summary>A 64th of a file: 1 MiB by default. Less garbage is not worth a pass.</summary>
+    private long SmallBytes => values.Options.FileBytes / 64;
+
+    /// <summary>Four batches of values: 1 MiB by default.</summary>
+    private long StepBytes => 4L * values.Options.BatchBytes;
+
+    private bool IsShort => node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsCrowded: true };
+
+    public void Continue()
+    {
+        if (!_isBusy && context.Now >= _nextLook) Look();
+        if (_isBusy || _pass is not { } pass || !_rate.HasCapacity(context.Now)) return;
+        var spentBytes = 0L;
+        Run(() => spentBytes = pass.Advance(() => node.View.State.View.Index, StepBytes), () =>
+        {
+            _rate.Spend(spentBytes);
+            if (pass.IsFinished) End(pass);
+        });
+    }
+
+    private void Look()
+    {
+        _nextLook = context.Now + s_period;
+        List<ValueFile> files = [.. values.Files.All];
+        node.View.ValueFilesBytes = files.Sum(file => file.SizeBytes);
+        var retired = files.FindAll(file => file.State == ValueFileState.Retired);
+
+        // A snapshot that is being written may have seen a value before it was moved.
+        if (taker.DraftIndex is null && retired.Count > 0) DeleteOrRequestSnapshot(retired);
+        if (_pass is null && context.Now >= _nextPass && IsWorthAPass(files.FindAll(file => file.State != ValueFileState.Retired)))
+        {
+            _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0)
+            {
+                IsUrgent = IsShort,
+                SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + disk.IndexPieceBytes : 0,
+            };
+        }
+    }
+
+    private void DeleteOrRequestSnapshot(List<ValueFile> retired)
+    {
+        if (retired.Find(file => !disk.Snapshots.RefersTo(file.Number)) is { } unused)
+        {
+            _nextLook = context.Now;
+            Run(() => values.Files.Delete(unused), static () => { });
+        }
+        else if (disk.Snapshots.Newest is not { } newest
+            || (retired.Exists(file => newest.References?.Files.Contains(file.Number) == true)
+                && !(disk.Snapshots.IsBeingRead(newest) && newest.Header.Index == node.View.State.AppliedIndex)))
+        {
+            context.Storage.Tell(ValuesMoved.Instance);
+        }
+    }
+
+    /// <summary>A pass begins when the garbage is half as large as the values in use, or sooner if the disk is nearly full.</summary>
+    private bool IsWorthAPass(List<ValueFile> files)
+    {
+        var usedBytes = node.View.State.View.Index.Sizes.DiskBytes - values.New.SizeBytes;
+        var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
+        return garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) || HasManySmall(files);
+    }
+
+    private bool HasManySmall(List<ValueFile> files) =>
+        files.Count(file => file.State == ValueFileState.Sealed && file.SizeBytes < SmallBytes) > MaxSmallFiles;
+
+    private void End(ReclaimPass pass)
+    {
+        (_pass, _nextLook) = (null, context.Now);
+        _nextPass = context.Now + (pass.RetiredFiles == 0 ? s_pauseAfterFailure : s_period);
+        if (pass.RetiredFiles == 0) return;
+        node.StorageLogger.LogInformation(
+            "{Node} is freeing {Freed} bytes that compacted values took. It has copied the {Moved} bytes that are still in use, "
+            + "and will delete {Files} value files after its next snapshot.",
+            node.Name, Math.Max(0, pass.RetiredBytes - pass.MovedBytes), pass.MovedBytes, pass.RetiredFiles);
+    }
+
+    private void Run(Action work, Action then)
+    {
+        _isBusy = true;
+        disk.Run(work, () =>
+        {
+            _isBusy = false;
+            then();
+        });
+    }
+}

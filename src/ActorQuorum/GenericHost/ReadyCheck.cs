@@ -1,0 +1,57 @@
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.GenericHost;
+
+/// <summary>The readiness check of .NET's generic host and of Akka.Hosting.</summary>
+internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
+{
+    /// <summary>How the description of a follower begins.</summary>
+    public const string FollowerPrefix = "The leader is ";
+
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
+
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        CheckReadyAsync(quorum, context.Registration.FailureStatus, cancellationToken);
+
+    /// <summary>Checks that the node can reach a leader and has caught up with the log. Its other problems only degrade it.</summary>
+    public static async Task<HealthCheckResult> CheckReadyAsync(
+        QuorumNode node, HealthStatus failureStatus, CancellationToken cancellationToken)
+    {
+        if (node.Status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting)) is { } start)
+            return new(failureStatus, start.ToString());
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(s_timeout);
+        try
+        {
+            // The key is irrelevant: a linearizable read succeeds only if there is a leader and this node has caught up.
+            await node.Store.GetAsync("health", Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
+            var status = node.Status;
+            if (status.GetProblem() is { } problem) return new(failureStatus, problem);
+            var role = node.IsLeader ? "This node is the leader." : $"{FollowerPrefix}{node.Leader?.Name}.";
+            var problems = string.Join(' ', status.Problems);
+            return status.GetOwnProblems().Any()
+                ? HealthCheckResult.Degraded(problems)
+                : HealthCheckResult.Healthy($"{role} {problems}".TrimEnd());
+        }
+        catch (QuorumException error)
+        {
+            return new(failureStatus, error.Message);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return new(
+                failureStatus,
+                node.Status.GetProblem() ?? $"No leader has confirmed the state of this node within {s_timeout.TotalSeconds} s.");
+        }
+    }
+}
+
+/// <summary>Passes only on the leader.</summary>
+internal sealed class LeaderHealthCheck(QuorumNode node) : IHealthCheck
+{
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(node.IsLeader ? HealthCheckResult.Healthy("This node is the leader.") : new(
+            context.Registration.FailureStatus,
+            node.Leader is { } leader ? $"{ReadyCheck.FollowerPrefix}{leader.Name}." : "There is no leader."));
+}

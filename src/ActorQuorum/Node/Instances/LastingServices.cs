@@ -1,0 +1,31 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+using ActorQuorum.RoleScripting;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>The parts of a node that survive an in-process restart (solo, reset or repair).</summary>
+internal sealed record LastingServices(NodeOptions Options, ILoggerFactory Loggers, QuorumBuilder Builder, RoleScripts Roles)
+{
+    public ILogger Logger { get; } = Loggers.CreateLogger("ActorQuorum.Node");
+
+    /// <summary>The node object, for <see cref="NodeStatus.Origin"/>.</summary>
+    public object? Origin { get; init; }
+
+    public OpeningProgress Opening { get; init; } = new(Options.Name);
+
+    public ActorTally Tally { get; } = new();
+
+    public MemoryBudget Memory { get; } = MemoryBudget.Create(Options.Limits.ClientMemoryBytes);
+
+    public IFileSystem Files { get; init; } = new LocalFileSystem();
+
+    public TimeProvider Time { get; init; } = ThreadedTime.Instance;
+
+    public Incarnations Incarnations { get; } = new(ThreadedTime.Instance);
+}

@@ -1,0 +1,78 @@
+using ActorQuorum.Actors;
+using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Routing;
+using ActorQuorum.Actors.Storage;
+using ActorQuorum.Actors.Upkeep;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>A node's five actors. This is the one place that assembles them, in production and in the simulator.</summary>
+internal sealed class RaftActors
+{
+    private readonly ITimer _timer;
+
+    public RaftActors(ActorHost context, Replica node)
+    {
+        (Context, Replica) = (context, node);
+        foreach (var peer in node.View.Members.Where(member => member.Id != node.Self)) node.Tally.AddPeer(peer.Id, peer.Name);
+        Core = new(node.ToRaftOptions(), node.Storage.Durable, context.Now);
+        node.View.Core = CoreStatus.From(Core);
+        Pending = new(node);
+        context.Node = context.Start("node", () => new NodeActor(context, node, Pending));
+        context.Storage = context.Start("storage", () => new StorageActor(context, node));
+        context.Upkeep = context.Start("snapshots", () => new UpkeepActor(context, node));
+        context.Election = context.Start("election", () => new ElectionActor(context, node, Core));
+        context.Clock = context.Start("clock", () => new ClockActor(context));
+
+        // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
+        var period = node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat;
+        _timer = context.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, period, period);
+    }
+
+    public ActorHost Context { get; }
+
+    public Replica Replica { get; }
+
+    public ReplicaView View => Replica.View;
+
+    /// <summary>The Raft core. It is not thread-safe, so only the single-threaded simulator may read it.</summary>
+    public RaftCore Core { get; }
+
+    /// <summary>Owned by the NodeActor. Other threads may only read the counts.</summary>
+    public PendingRequests Pending { get; }
+
+    public void Submit(Request request) => Context.Node.Tell(request);
+
+    public void Cancel(Request request) => Context.Node.Tell(new RequestCancelled(request));
+
+    /// <summary>Collects debug information. The StorageActor invokes the callback, unless the node stops first.</summary>
+    public void Inspect(Action<DebugReport> answer) => new Inspection(Context, Replica, answer).Begin();
+
+    public void Survey(Action<ClusterSurvey> answer) => Context.Node.Tell(new SurveyMembers(answer));
+
+    /// <summary>Hands over leadership, by default to the follower with the highest priority and the most entries.</summary>
+    public void HandOver(MemberId successor = default) => Context.Election.Tell(new HandOver(successor));
+
+    /// <summary>The first step of a shutdown. The timer would otherwise keep the node and its log from being garbage-collected.</summary>
+    public void StopClock()
+    {
+        View.IsStopping = true;
+        _timer.Dispose();
+    }
+
+    /// <summary>Fails all pending requests, starts rejecting new ones, and then calls <paramref name="stopped"/>.</summary>
+    public void StopNode(ShutdownReason reason, Action stopped) => Context.Node.Tell(new StopNode(stopped, reason));
+
+    /// <summary>Takes a fresh snapshot for export.</summary>
+    public void Export(ExportRequest request) => Context.Upkeep.Tell(new ExportSnapshot(request));
+
+    public void Cancel(ExportRequest request) => Context.Upkeep.Tell(new CancelExport(request));
+
+    /// <summary>Writes the pending batch and closes the log cleanly.</summary>
+    public void StopStorage(Action stopped) => Context.Storage.Tell(new StopStorage(stopped));
+}

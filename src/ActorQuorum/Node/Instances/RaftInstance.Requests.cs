@@ -1,0 +1,147 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <content>Requests to a node instance. When the instance ends, all unanswered requests fail.</content>
+internal sealed partial class RaftInstance
+{
+    private static readonly TimeSpan s_inspectionTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_handOverPeriod = TimeSpan.FromMilliseconds(100);
+
+    private readonly LocalRequests _open = new();
+
+    /// <summary>Sends a request to the actors. The caller must wait for the answer, and then dispose the request.</summary>
+    /// <exception cref="QuorumException">The node has stopped.</exception>
+    public LocalRequest Ask(
+        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, AnswerBatches? batches,
+        CancellationToken cancellationToken)
+    {
+        var local = new LocalRequest(_services.Memory, _open, batches);
+        _open.Add(local);
+        try
+        {
+            ThrowIfStopped();
+            local.Send(new(kind, consistency, payload, _services.Options.Limits.RequestTimeout, local), Actors, cancellationToken);
+            return local;
+        }
+        catch
+        {
+            local.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Returns the state for a serializable read. Returns null if the actors must be asked: the node is stopping, or a watch may have
+    /// seen a revision that is about to be published.
+    /// </summary>
+    public KeyValueView? TryRead()
+    {
+        var watched = _store.Watches.Source.History.Revision;
+        return Actors.View.State.View is var view && view.Revision >= watched && _reason is null && !HasEnded ? view : null;
+    }
+
+    public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) =>
+        AskActorsAsync<DebugReport>(Actors.Inspect, cancellationToken);
+
+    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
+        AskActorsAsync<ClusterSurvey>(Actors.Survey, cancellationToken);
+
+    private async Task<T> AskActorsAsync<T>(Action<Action<T>> ask, CancellationToken cancellationToken)
+    {
+        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        ThrowIfStopped();
+        ask(result => answer.TrySetResult(result));
+        try
+        {
+            return await answer.Task.WaitAsync(s_inspectionTimeout, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException e)
+        {
+            throw new QuorumException(
+                QuorumError.TimedOut,
+                $"the node's actors did not answer within {s_inspectionTimeout.TotalSeconds} s: the node is overloaded or stopping", e);
+        }
+    }
+
+    public async Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken)
+    {
+        ThrowIfStopped();
+        var result = new TaskCompletionSource<SnapshotExport>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var request = new ExportRequest(
+            export =>
+            {
+                // The caller may have stopped waiting.
+                if (!result.TrySetResult(export)) export.Dispose();
+            },
+            (error, why) =>
+            {
+                _services.Tally.RecordFailure(error);
+                result.TrySetException(new QuorumException(error, why));
+            });
+        Actors.Export(request);
+        using var registration = cancellationToken.UnsafeRegister(
+            _ =>
+            {
+                if (result.TrySetCanceled(cancellationToken)) Actors.Cancel(request);
+            },
+            null);
+        await Task.WhenAny(result.Task, Completion).ConfigureAwait(false);
+        if (HasEnded) result.TrySetException(Refusal("the node stopped before the snapshot was taken"));
+        return await result.Task.ConfigureAwait(false);
+    }
+
+    /// <summary>Hands over leadership, if a follower can catch up in time.</summary>
+    /// <param name="timeout">The maximum time to try.</param>
+    /// <param name="successor">The next leader. By default, the most up-to-date follower.</param>
+    /// <returns>True if this node is no longer the leader.</returns>
+    public async Task<bool> HandOverAsync(TimeSpan timeout, MemberId successor = default)
+    {
+        var handedOver = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        void OnRoleChanged(RoleChange change)
+        {
+            if (change.To != Role.Leader) handedOver.TrySetResult();
+        }
+
+        Actors.View.RoleChanged += OnRoleChanged;
+        try
+        {
+            // Keep asking, because the core gives up after one election timeout, or immediately if no follower is suitable.
+            var deadline = Task.Delay(timeout, _services.Time);
+            while (Status.Role == Role.Leader && !deadline.IsCompleted && !Completion.IsCompleted)
+            {
+                Actors.HandOver(successor);
+                await Task.WhenAny(handedOver.Task, Completion, deadline, Task.Delay(s_handOverPeriod, _services.Time))
+                    .ConfigureAwait(false);
+            }
+
+            return Status.Role != Role.Leader;
+        }
+        finally
+        {
+            Actors.View.RoleChanged -= OnRoleChanged;
+        }
+    }
+
+    /// <summary>
+    /// Records that no instance will follow this one. Later requests fail with <see cref="QuorumError.Stopped"/>, even if the shutdown
+    /// began as a restart.
+    /// </summary>
+    public void MarkAsLast() => _reason = ShutdownReason.Stop;
+
+    private void ThrowIfStopped()
+    {
+        if (HasEnded) throw Refusal("the node has stopped");
+    }
+
+    /// <summary>
+    /// Returns the error for a request that was not started. During a restart, the error asks the caller to retry.
+    /// </summary>
+    private QuorumException Refusal(string stoppedMessage) =>
+        _reason is { Error: not QuorumError.Stopped } reason ? new(reason.Error, reason.Text) : new(QuorumError.Stopped, stoppedMessage);
+}

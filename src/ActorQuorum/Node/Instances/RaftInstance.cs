@@ -1,0 +1,197 @@
+using System.Buffers.Binary;
+using System.Security.Cryptography;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Watches;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Owns a node's storage, actor system and connections, which share one lifetime. When a solo or reset operation replaces the
+/// data directory, the <see cref="QuorumNode"/> stops this instance and starts a new one.
+/// </summary>
+internal sealed partial class RaftInstance
+{
+    private const string ResetAdvice =
+        "it is waiting to rejoin its cluster and will not bootstrap a new one. "
+        + "If `aq recover` or `aq snapshot restore` replaced the cluster, add the node to the new cluster and start it with --join";
+
+    private readonly LastingServices _services;
+    private readonly RealEnvironment _environment;
+    private readonly LiveStorage _storage;
+    private readonly StartupAuthGuard _auth;
+    private readonly KeyValueStore _store;
+    private readonly Lock _endGate = new();
+    private volatile ShutdownReason? _reason;
+    private Task? _ending;
+
+    private RaftInstance(
+        LastingServices services, RealEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
+        StartupAuthGuard auth)
+    {
+        _auth = auth;
+        _services = services;
+        _environment = environment;
+        _storage = storage;
+        _store = store;
+        Actors = actors;
+    }
+
+    public RaftActors Actors { get; }
+
+    public bool IsLongReplay { get; private init; }
+
+    /// <summary>The watches on the store. They end when this instance stops.</summary>
+    public WatchHub Watches => _store.Watches;
+
+    public ValueReader Reader => _store.Watches.Reader;
+
+    /// <summary>Completes when the actors have stopped. Faults if an actor or the disk failed.</summary>
+    public Task Completion => _environment.Lifetime.Completion;
+
+    /// <summary>The users and roles that the node has applied.</summary>
+    public AuthState Auth => _auth.GetState(Actors.View.State);
+
+    public bool IsReplayingAuth => _auth.IsReplaying(Actors.View.State);
+
+    public bool HasEnded => _environment.Lifetime.HasEnded;
+
+    /// <summary>The node's status. During shutdown, the node reports itself as a follower without a leader.</summary>
+    public NodeStatus Status
+    {
+        get
+        {
+            var status = Actors.View.Status;
+            return _reason is null && !HasEnded ? status : status with { Role = Role.Follower, Leader = MemberId.None };
+        }
+    }
+
+    /// <summary>Opens the data directory, starts the actors and listens for the peers.</summary>
+    /// <param name="services">The parts that the node keeps from one instance to the next.</param>
+    /// <param name="changed">Called when a role or a member's name has changed.</param>
+    /// <param name="repair">Called when the node's state is damaged.</param>
+    /// <param name="reload">Called when the node must load its data directory again.</param>
+    /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
+    public static async Task<RaftInstance> StartAsync(
+        LastingServices services, Action changed, Action repair, Action reload, bool isRestart, CancellationToken cancellationToken)
+    {
+        var (options, loggers, logger) = (services.Options, services.Loggers, services.Logger);
+        var configured = OwnIdentity.Find(services.Files, options);
+        var machine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
+        {
+            QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
+            FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
+            DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
+        };
+        var storage = LiveStorage.Open(
+            services.Files, options, configured, services.Incarnations.Next, machine, isRestart, services.Opening);
+        var identity = OwnIdentity.FromStorage(configured, storage);
+        machine.Watches.Reader = new(storage.Values, services.Time, options.Limits.RequestTimeout);
+        machine.Watches.MaxLoadedBytes = options.Log.GetWatchBytes();
+        foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
+        if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
+            logger.LogWarning("{Node} {Note}", options.Name, exposure);
+        var waitsForItsCluster = storage is { IsReset: true, Durable.State.Proven: false } && !identity.IsJoining;
+        if (waitsForItsCluster) logger.LogWarning("{Node} was reset: {Reason}", options.Name, ResetAdvice);
+        RealEnvironment? environment = null;
+        try
+        {
+            environment = await RealEnvironment.StartAsync(services, identity, storage, () => machine.Level, cancellationToken)
+                .ConfigureAwait(false);
+            environment.StartOtherDisk = services.Builder.Machine?.StartDisk;
+            if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
+            var replica = new Replica(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)
+            {
+                Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
+                Disk = options.Storage == StorageKind.Disk
+                    ? new(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time)
+                    : null,
+                Repair = repair,
+                Reload = options.Storage == StorageKind.Disk ? reload : null,
+                Descriptors = services.Files.Descriptors,
+                ReplaceDirectory = known =>
+                {
+                    services.Incarnations.Exceed(known);
+                    repair();
+                },
+                Memory = services.Memory,
+                Tally = services.Tally,
+                GetCollectorPauses = GC.GetTotalPauseDuration,
+            };
+            var view = replica.View;
+            view.Origin = services.Origin;
+            view.RoleChanged += _ => changed();
+            view.RoleChanged += change =>
+                services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MostMembers, options.Election.Timeout));
+
+            // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
+            view.MembersChanged += changed;
+            var isLongReplay = storage.Durable.IsLongReplay();
+            var auth = new StartupAuthGuard(storage.ReadNotableEntries());
+            var actors = new RaftActors(environment.Actors, replica);
+            storage.ForgetCommands();
+            environment.Open(environment.Actors.Node, view);
+            return new(services, environment, actors, storage, machine, auth) { IsLongReplay = isLongReplay };
+        }
+        catch
+        {
+            if (environment is not null) await environment.DisposeAsync().ConfigureAwait(false);
+            storage.Log.Dispose();
+            storage.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Stops reporting this node as the leader, and ends role notifications and watches.</summary>
+    public void BeginShutdown(ShutdownReason reason)
+    {
+        _reason = reason;
+        Actors.View.Silence();
+        _store.Watches.Stop();
+    }
+
+    /// <summary>Refuses new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
+    public Task ShutDownAsync(ShutdownReason reason)
+    {
+        lock (_endGate) return _ending ??= ShutDownCoreAsync(reason);
+    }
+
+    /// <summary>Frees the keys of an instance that has shut down. Its status and its users can still be read.</summary>
+    public void ForgetKeys()
+    {
+        var state = Actors.View.State;
+        _store.ReplaceState(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level, new());
+        Actors.View.State = state with { View = _store.View };
+    }
+
+    private async Task ShutDownCoreAsync(ShutdownReason reason)
+    {
+        BeginShutdown(reason);
+        Actors.StopClock();
+
+        // If the node has failed, fail its requests now, because the remaining steps may block on a hung disk.
+        if (HasEnded) _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
+        else await StopActorAsync(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
+        _environment.Disconnect();
+        if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
+        await _environment.DisposeAsync().ConfigureAwait(false);
+        _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
+        _storage.Log.Dispose();
+        _storage.Dispose();
+    }
+
+    private async Task StopActorAsync(Action<Action> begin)
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        begin(() => ended.TrySetResult());
+        await Task.WhenAny(ended.Task, Completion).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,208 @@
+using System.Diagnostics.Metrics;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Publishes a node's counters through System.Diagnostics.Metrics (docs/reference/metrics.md). All instruments except the
+/// histograms are observable. The meter's scope is the node, which distinguishes nodes in the same process.
+/// </summary>
+internal sealed class RaftInstruments : IDisposable
+{
+    public const string MeterName = "ActorQuorum";
+
+    private readonly Meter _meter;
+    private readonly Func<RaftActors> _actors;
+
+    /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
+    public RaftInstruments(object scope, string node, ActorTally tally, Func<RaftActors> actors)
+    {
+        _meter = CreateMeter(MeterName, scope, node);
+        _actors = actors;
+        AddConsensusInstruments(tally);
+        AddRequestInstruments(tally);
+        AddStorageInstruments(tally);
+        AddPeerInstruments(tally);
+    }
+
+    private ReplicaView View => _actors().View;
+
+    public static Meter CreateMeter(string name, object scope, string node) => new(new MeterOptions(name)
+    {
+        Version = ProductVersion.Text,
+        Tags = [new("node", node)],
+        Scope = scope,
+    });
+
+    public void Dispose() => _meter.Dispose();
+
+    private void AddConsensusInstruments(ActorTally tally)
+    {
+        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => tally.ElectionsStarted);
+        Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => tally.ElectionsWon);
+        Counter("actorquorum.leader.changes", "{term}", "Terms in which this node learned of a leader.", () => tally.LeaderChanges);
+        Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
+        Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
+        Gauge(
+            "actorquorum.leader.priority", "{priority}", "The election.priority of this node.",
+            () => _actors().Replica.Options.Election.Priority);
+        Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
+        Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
+        Gauges("actorquorum.problem", "{problem}", "1 while this node has a problem of this kind.", () => MeasureProblems(View.Problems));
+        Counter(
+            "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
+            () => tally.Commits);
+        Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => tally.Applied);
+        Gauge("actorquorum.commit.index", "{entry}", "The last entry known to be committed.", () => View.Core.CommitIndex);
+        Gauge("actorquorum.applied.index", "{entry}", "The last entry applied.", () => View.State.AppliedIndex);
+        Gauge("actorquorum.last.index", "{entry}", "The last entry of the log.", () => View.Core.LastIndex);
+        Gauge("actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.", () => Lag(View));
+        Gauge("actorquorum.revision", "{revision}", "The revision of the key-value store.", () => View.State.View.Revision);
+        Gauge(
+            "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read.",
+            () => Math.Max(0, View.State.View.Compacted));
+        tally.LoopDelaySeconds.Instrument = Durations("actorquorum.loop.delay", "How late the event loop handles a tick of the clock.");
+        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Pauses of the process for garbage collection.");
+    }
+
+    private void AddRequestInstruments(ActorTally tally)
+    {
+        Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => tally.Proposals);
+        Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients.", () =>
+        [
+            new(tally.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
+            new(tally.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
+        ]);
+        Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => tally.Leases);
+        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node answered as the leader.", () => tally.KeepAlives);
+        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => tally.LeasesExpired);
+        Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
+        Counter(
+            "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
+            () => tally.ReceivedForwarded);
+        Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => MeasureFailures(tally));
+        Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().Pending.Count);
+        Gauge("actorquorum.requests.waiting", "{request}", "Requests waiting for a leader.", () => _actors().Pending.WaitingCount);
+        Gauge(
+            "actorquorum.commands.pending", "{command}", "Commands from this node's clients without an answer yet.",
+            () => _actors().Pending.CommandCount);
+        Counter(
+            "actorquorum.commands.failed", "{command}", "Commands from this node's clients that the node gave up on.",
+            () => _actors().Pending.FailedCommandCount);
+        Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MeasureMailboxes(_actors()));
+        tally.ProposalSeconds.Instrument =
+            Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
+    }
+
+    private void AddStorageInstruments(ActorTally tally)
+    {
+        Gauge("actorquorum.log.size", "By", "Size of the log.", () => View.LogSizeBytes);
+        Gauge(
+            "actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.",
+            () => View.State.SizeBytes);
+        Gauge("actorquorum.state.quota", "By", "Memory of the key-value store at which puts are refused.", () => View.State.QuotaBytes);
+        Gauge("actorquorum.memory.used", "By", "Memory of all stores and clients in this process.", () => HeapAccount.Process.UsedBytes);
+        Gauge("actorquorum.memory.limit", "By", "Memory that they can use together.", () => HeapAccount.Process.LimitBytes);
+        Gauge("actorquorum.store.size", "By", "Size of the whole store: its memory and its values on disk.", () => View.State.StoreBytes);
+        Gauge(
+            "actorquorum.store.capacity", "By", "Size at which the store reaches a quota if it keeps its mix of keys and values.",
+            () => GetCapacity(View.State));
+        Gauge(
+            "actorquorum.disk.quota", "By", "Size of the whole store at which puts are refused, or 0 if the disk is the limit.",
+            () => View.Status.DiskQuotaBytes ?? 0);
+        Gauge(
+            "actorquorum.disk.limit", "By", "Disk space that the store may use, by the smallest disk of the cluster, or 0 without one.",
+            () => _actors().Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
+        Gauge("actorquorum.disk.needed", "By", "Disk space that the store counts for.", () => View.State.FootprintBytes);
+        Gauge("actorquorum.descriptors.used", "{descriptor}", "Open file descriptors.", () => _actors().Replica.Descriptors.Count());
+        Gauge(
+            "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
+            () => _actors().Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
+        Gauge("actorquorum.values.size", "By", "Size of the value files, including unused space.", () => View.ValueFilesBytes);
+        Counter(
+            "actorquorum.values.damaged", "{value}", "Times that a value on the disk was found damaged.",
+            () => View.Values?.Damaged.Totals.Found ?? 0);
+        Counter(
+            "actorquorum.values.healed", "{value}", "Damaged values that were replaced by an intact copy.",
+            () => View.Values?.Damaged.Totals.Healed ?? 0);
+        Gauge(
+            "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.",
+            () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
+        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of each flush of the log.");
+        tally.BatchEntries = _meter.CreateHistogram(
+            "actorquorum.log.batch.entries", "{entry}", "Entries written with one flush.", tags: null,
+            new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
+    }
+
+    private void AddPeerInstruments(ActorTally tally)
+    {
+        Counters("actorquorum.peer.messages.sent", "{message}", "Messages sent to a member.", () => MeasurePeers(tally, peer => peer.Sent));
+        Counters(
+            "actorquorum.peer.messages.dropped", "{message}", "Messages to a member that were not sent.",
+            () => MeasurePeers(tally, peer => peer.Dropped));
+        Counters(
+            "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member.",
+            () => MeasurePeers(tally, peer => peer.ConnectionsLost));
+        Gauges(
+            "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
+            () => MeasurePeers(tally, peer => _actors().Replica.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+        Gauges(
+            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member.",
+            () => MeasurePeers(tally, peer => _actors().Replica.Peers.MeasureQueue(peer.Id).Messages));
+        Counters(
+            "actorquorum.peer.sent", "By", "Size of the messages sent to a member.",
+            () => MeasureTraffic(tally, traffic => traffic.SentBytes));
+        Counters(
+            "actorquorum.peer.received", "By", "Size of the messages received from a member.",
+            () => MeasureTraffic(tally, traffic => traffic.ReceivedBytes));
+        Counters(
+            "actorquorum.peer.send.failures", "{message}", "Messages to a member that found no connection, or were too large.",
+            () => MeasureTraffic(tally, traffic => traffic.SendFailures));
+        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
+    }
+
+    private static long GetCapacity(PublishedState state) => Math.Min(
+        state.DiskQuotaBytes,
+        state.SizeBytes == 0 ? state.QuotaBytes : (long)((double)state.StoreBytes / state.SizeBytes * state.QuotaBytes));
+
+    private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
+
+    private static IEnumerable<Measurement<long>> MeasureFailures(ActorTally tally) => Enum.GetValues<QuorumError>().Distinct().Select(
+        error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
+
+    private static IEnumerable<Measurement<long>> MeasureProblems(ProblemBoard problems) => Enum.GetValues<ProblemKind>().Select(
+        kind => new Measurement<long>(problems.Find(kind) is null ? 0 : 1, new KeyValuePair<string, object?>("kind", kind.ToName())));
+
+    private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
+
+    private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Context.Mailboxes.Select(
+        mailbox => new Measurement<long>(mailbox.Waiting, new KeyValuePair<string, object?>("actor", mailbox.Actor)));
+
+    /// <summary>Leaves out removed members, which would otherwise look disconnected for as long as the process runs.</summary>
+    private IEnumerable<Measurement<long>> MeasurePeers(ActorTally tally, Func<PeerTally, long> value) => tally.Peers
+        .Where(peer => View.Members.Any(member => member.Id == peer.Id)).Select(peer => new Measurement<long>(value(peer), peer.Tag));
+
+    private IEnumerable<Measurement<long>> MeasureTraffic(ActorTally tally, Func<PeerTraffic, long> value) =>
+        MeasurePeers(tally, peer => _actors().Replica.Peers.GetTraffic(peer.Id) is { } traffic ? value(traffic) : 0);
+
+    private void Counter(string name, string unit, string description, Func<long> value) =>
+        _meter.CreateObservableCounter(name, value, unit, description);
+
+    private void Counters(string name, string unit, string description, Func<IEnumerable<Measurement<long>>> values) =>
+        _meter.CreateObservableCounter(name, values, unit, description);
+
+    private void Gauge(string name, string unit, string description, Func<long> value) =>
+        _meter.CreateObservableGauge(name, value, unit, description);
+
+    private void Gauges(string name, string unit, string description, Func<IEnumerable<Measurement<long>>> values) =>
+        _meter.CreateObservableGauge(name, values, unit, description);
+
+    private Histogram<double> Durations(string name, string description) =>
+        _meter.CreateHistogram(
+            name, "s", description, tags: null, new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
+}

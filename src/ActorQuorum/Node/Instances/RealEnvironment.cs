@@ -1,0 +1,127 @@
+using System.Collections.Concurrent;
+using ActorQuorum.Actors;
+using ActorQuorum.Compatibility.Frames;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Hosting;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// What the actors of a node run on outside the simulator: their own actor system, disk threads, and the connections to the other members.
+/// Raft and the constant election both use it.
+/// </summary>
+internal sealed class RealEnvironment : IAsyncDisposable
+{
+    private readonly ConcurrentBag<DiskThread> _disks = [];
+    private readonly RemotePeers _peers;
+    private readonly ActorSystem _system;
+    private ReplicaView? _view;
+    private bool _isOpen;
+
+    /// <summary>Takes ownership of the actor system. Messages from peers are refused until <see cref="Open"/>.</summary>
+    public RealEnvironment(ActorSystem system, PeerOptions peers, TimeProvider time, ILoggerFactory loggers)
+    {
+        _system = system;
+        _peers = new(
+            system, peers with { AcceptsUnknownPeers = peers.AcceptsUnknownPeers ?? (() => _view?.MayNotKnowItsLeader == true) },
+            loggers.CreateLogger("ActorQuorum.Transport"));
+        Actors = new(system, time, Lifetime, StartDisk) { GetDispatcher = AkkaSettings.GetDispatcher };
+    }
+
+    public ActorLifetime Lifetime { get; } = new();
+
+    public ActorHost Actors { get; }
+
+    /// <summary>The program's frame transport, if it has one.</summary>
+    public FrameNetwork? Frames { get; private init; }
+
+    /// <summary>Replaces the disk threads. Set it before the actors start.</summary>
+    public Func<IDiskThread>? StartOtherDisk { get; set; }
+
+    public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
+
+    /// <summary>Creates the actor system of a Raft node, and listens for peers.</summary>
+    /// <exception cref="IOException">The peer port is in use.</exception>
+    public static async Task<RealEnvironment> StartAsync(
+        LastingServices services, ClusterIdentity identity, LiveStorage storage, Func<int> clusterLevel,
+        CancellationToken cancellationToken)
+    {
+        var options = services.Options;
+        var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
+        var address = HostAndPort.Parse(addresses.Of(identity.Self).PeerAddress);
+        var listen = options.PeerListenAddress ?? (HostAndPort.IsWildcard(identity.Self.PeerAddress) ? identity.Self.PeerAddress : null);
+        var members = identity.Members.Select(member => stored.Find(member.Id) is { } known ? addresses.Of(known) : addresses.Of(member));
+        var frames = services.Builder.CreateFrameTransport is { } create
+            ? new FrameNetwork(create, options, services.Loggers, services.Time, identity, storage.ClusterId)
+            : null;
+        var system = await NodeSystem.CreateAsync(new()
+        {
+            Address = address,
+            Listen = listen is null ? null : HostAndPort.Parse(listen),
+            IsInsecure = options.HasInsecurePeers,
+            Runtime = options.Runtime,
+            HasStorageThread = services.Builder.Processors.Count > 0,
+            Limits = options.Limits,
+            Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
+            Frames = frames,
+            Loggers = services.Loggers,
+        }, cancellationToken).ConfigureAwait(false);
+        return new(system, new()
+        {
+            ClusterId = storage.ClusterId,
+            Self = identity.Self.Id,
+            Incarnation = storage.Incarnation,
+            Contact = new(identity.Self.Name, address.Host, address.Port, BirthMs: 0),
+            Peers = members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
+                .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
+            DialAddresses = options.PeerDialAddresses,
+            ClusterLevel = clusterLevel,
+            UnknownPeerLimit = Membership.MaxMembers,
+            FrameSizeBytes = options.Limits.FrameSizeBytes,
+            Time = services.Time,
+        }, services.Time, services.Loggers) { Frames = frames };
+    }
+
+    /// <summary>Starts accepting messages from the other members.</summary>
+    /// <param name="listener">The actor that is told when a connection opens or closes.</param>
+    /// <param name="view">Tells whether a Raft node accepts unknown senders.</param>
+    public void Open(IActorRef listener, ReplicaView? view = null)
+    {
+        _view = view;
+        _peers.Start(listener);
+        _isOpen = true;
+    }
+
+    /// <summary>Stops sending and accepting messages.</summary>
+    public void Disconnect()
+    {
+        if (_isOpen) _peers.Stop();
+        _isOpen = false;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Lifetime.End();
+        Disconnect();
+        await _system.Terminate().ConfigureAwait(false);
+        while (_disks.TryTake(out var disk)) disk.Dispose();
+        if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);
+    }
+
+    private IDiskThread StartDisk(string name)
+    {
+        if (StartOtherDisk is { } start) return start();
+        var disk = new DiskThread(Lifetime, name);
+        _disks.Add(disk);
+        return disk;
+    }
+}

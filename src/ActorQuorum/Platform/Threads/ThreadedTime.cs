@@ -1,0 +1,77 @@
+namespace ActorQuorum.Platform.Threads;
+
+/// <summary>
+/// The system clock, with a dedicated thread for each periodic timer. The runtime's timers wake two threads several times per
+/// tick, which accounted for a fifth of an idle node's CPU time.
+/// </summary>
+internal sealed class ThreadedTime : TimeProvider
+{
+    public static ThreadedTime Instance { get; } = new();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        dueTime == period && period > TimeSpan.Zero
+            ? new ThreadTimer(callback, state, period)
+            : base.CreateTimer(callback, state, dueTime, period);
+
+    private sealed class ThreadTimer : ITimer
+    {
+        private readonly object _gate = new();
+        private readonly TimerCallback _callback;
+        private readonly object? _state;
+        private readonly TimeSpan _period;
+        private bool _isDisposed;
+
+        public ThreadTimer(TimerCallback callback, object? state, TimeSpan period)
+        {
+            (_callback, _state, _period) = (callback, state, period);
+            new Thread(Run) { IsBackground = true, Name = "actorquorum timer" }.Start();
+        }
+
+        public bool Change(TimeSpan dueTime, TimeSpan period) => throw new NotSupportedException("The period of this timer cannot change.");
+
+        public void Dispose()
+        {
+            lock (_gate)
+            {
+                _isDisposed = true;
+                Monitor.PulseAll(_gate);
+            }
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            Dispose();
+            return ValueTask.CompletedTask;
+        }
+
+        private void Run()
+        {
+            var started = Instance.GetTimestamp();
+            var next = _period;
+            while (WaitUntil(started, next))
+            {
+                EventLoop.Lend();
+                _callback(_state);
+                EventLoop.EndLending();
+
+                // Tick at a fixed rate, but skip the ticks that a busy machine missed.
+                next += _period;
+                var now = Instance.GetElapsedTime(started);
+                if (next < now) next = now;
+            }
+        }
+
+        /// <returns>False if the timer was disposed.</returns>
+        private bool WaitUntil(long started, TimeSpan due)
+        {
+            lock (_gate)
+            {
+                // Round up. Monitor.Wait truncates to whole milliseconds, which would turn the last millisecond into a busy loop.
+                while (!_isDisposed && due - Instance.GetElapsedTime(started) is { Ticks: > 0 } wait)
+                    Monitor.Wait(_gate, (int)Math.Ceiling(wait.TotalMilliseconds));
+
+                return !_isDisposed;
+            }
+        }
+    }
+}

@@ -1,0 +1,79 @@
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>
+/// Combines the stored and the configured addresses of members into addresses that can be dialled. Both may contain wildcards such as
+/// 0.0.0.0, which only say where a node listens (docs/reference/configuration.md).
+/// </summary>
+/// <param name="self">This node, as configured.</param>
+/// <param name="configured">The members in the configuration, or those that this node found when it joined.</param>
+internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberInfo> configured)
+{
+    /// <summary>Prepares the addresses of a member that is added or updated.</summary>
+    /// <param name="contact">The new name and addresses.</param>
+    /// <param name="members">The current members.</param>
+    /// <param name="updated">The member to update, if it exists already.</param>
+    /// <exception cref="ArgumentException">The peer address is a wildcard, and the members may be on several machines.</exception>
+    public static MemberContact ForChange(MemberContact contact, IReadOnlyList<MemberInfo> members, MemberId updated = default)
+    {
+        if (HostAndPort.IsWildcard(contact.PeerAddress) && !members.All(IsLocal))
+            throw new ArgumentException(
+                $"Other members cannot dial {contact.PeerAddress}. Pass the member's host name or IP address, "
+                + $"and set peers.listen = \"{contact.PeerAddress}\" in its configuration.");
+        var peer = OrLoopback(contact.PeerAddress);
+        var host = peer.Length > 0 ? peer : members.FirstOrDefault(member => member.Id == updated)?.PeerAddress ?? "";
+        return new(contact.Name, peer, GetClientAddress(contact.ClientAddress, host));
+    }
+
+    public MemberInfo Of(MemberInfo member)
+    {
+        var peer = member.Id == self.Id && HostAndPort.IsWildcard(member.PeerAddress)
+            ? GuessOwnPeerAddress(HostAndPort.Parse(member.PeerAddress))
+            : OrLoopback(member.PeerAddress);
+        return member with { PeerAddress = peer, ClientAddress = GetClientAddress(member.ClientAddress, peer) };
+    }
+
+    /// <summary>Converts a member from the log. The configuration supplies what is missing there, or is a wildcard.</summary>
+    public MemberInfo Of(ClusterMember member)
+    {
+        var (stored, file) = (member.Contact, configured.FirstOrDefault(other => other.Id == member.Id));
+        return Of(new MemberInfo(
+            member.Id, stored.Name.Length > 0 ? stored.Name : file?.Name ?? "",
+            Choose(stored.PeerAddress, file?.PeerAddress ?? ""), Choose(stored.ClientAddress, file?.ClientAddress ?? ""))
+        {
+            IsLearner = member.IsLearner,
+        });
+    }
+
+    private static string Choose(string stored, string configured) =>
+        stored.Length == 0 || (HostAndPort.IsWildcard(stored) && configured.Length > 0) ? configured : stored;
+
+    /// <summary>Dialling a wildcard reaches this machine, so loopback is the address that it stands for.</summary>
+    private static string OrLoopback(string address) =>
+        HostAndPort.TryParse(address) is { HasWildcard: true } wildcard ? wildcard.OrLoopback().ToString() : address;
+
+    private static bool IsLocal(MemberInfo member) => HostAndPort.TryParse(member.PeerAddress)?.OrLoopback().HasLoopback == true;
+
+    /// <summary>Replaces a wildcard with the host of the peer address. Returns "" if the listener cannot be reached there.</summary>
+    private static string GetClientAddress(string client, string peer) => (HostAndPort.TryParse(client), HostAndPort.TryParse(peer)) switch
+    {
+        (not { HasWildcard: true }, _) => client,
+
+        // :: also accepts IPv4 connections, but 0.0.0.0 does not accept IPv6.
+        ({ } wildcard, { } host) when wildcard.HasIPv6 || !host.HasIPv6 => (wildcard with { Host = host.Host }).ToString(),
+        (_, { HasLoopback: true }) => OrLoopback(client),
+        _ => "",
+    };
+
+    private string GuessOwnPeerAddress(HostAndPort wildcard)
+    {
+        if (configured.Count > 1 && configured.All(IsLocal)) return wildcard.OrLoopback().ToString();
+        var host = HostAndPort.TryParse(self.ClientAddress) is { HasWildcard: false, HasLoopback: false } client
+            && (wildcard.HasIPv6 || !client.HasIPv6)
+            ? client.Host
+            : OwnAddress.FindExternal(allowsIPv6: wildcard.HasIPv6)?.ToString();
+        return (host is null ? wildcard.OrLoopback() : wildcard with { Host = host }).ToString();
+    }
+}

@@ -1,0 +1,19 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>An immutable copy of the Raft core's state, published for the rest of the node.</summary>
+internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long LastIndex, long CommitIndex, bool CanVote)
+{
+    public static CoreStatus Initial { get; } = new(Role.Follower, 0, MemberId.None, 0, 0, CanVote: false);
+
+    public MemberTrouble Trouble { get; init; }
+
+    public long LastTerm { get; init; }
+
+    public static CoreStatus From(RaftCore core) =>
+        new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.CanVote)
+        {
+            Trouble = core.Trouble, LastTerm = core.Log.LastTerm,
+        };
+}

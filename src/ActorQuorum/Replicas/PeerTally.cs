@@ -1,0 +1,37 @@
+using System.Diagnostics.Metrics;
+
+namespace ActorQuorum.Replicas;
+
+internal sealed class PeerTally(MemberId id, string name)
+{
+    private long _sent;
+    private long _dropped;
+    private long _round;
+    private TimeSpan _sentAt;
+
+    public MemberId Id => id;
+
+    public KeyValuePair<string, object?> Tag { get; } = new("peer", name);
+
+    public long Sent => Interlocked.Read(ref _sent);
+
+    /// <summary>The number of messages that could not be sent.</summary>
+    public long Dropped => Interlocked.Read(ref _dropped);
+
+    public long ConnectionsLost { get; set; }
+
+    /// <summary>Counts a message. Several threads send messages, so this is atomic.</summary>
+    public void RecordSend(bool wasSent) => Interlocked.Increment(ref wasSent ? ref _sent : ref _dropped);
+
+    public void HeartbeatSent(long round, TimeSpan now)
+    {
+        if (round != 0) (_round, _sentAt) = (round, now);
+    }
+
+    public void HeartbeatAnswered(long round, TimeSpan now, Histogram<double>? seconds)
+    {
+        if (round != _round || round == 0) return;
+        _round = 0;
+        seconds?.Record((now - _sentAt).TotalSeconds, Tag);
+    }
+}

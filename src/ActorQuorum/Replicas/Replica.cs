@@ -1,0 +1,146 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting;
+using ActorQuorum.StateMachine;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>This member's part of the Raft group, shared by its actors and duties. Production and the simulator create it.</summary>
+internal sealed class Replica(
+    NodeOptions options, ClusterIdentity identity, LiveStorage storage, KeyValueStore store, IPeers peers, Func<string, ILogger> getLogger)
+{
+    public NodeOptions Options => options;
+
+    public MemberId Self => identity.Self.Id;
+
+    public string Name => identity.Self.Name;
+
+    public LiveStorage Storage => storage;
+
+    /// <summary>The state machine. Only the StorageActor may change it. Others read <see cref="ReplicaView.State"/>.</summary>
+    public KeyValueStore Store => store;
+
+    public IPeers Peers => peers;
+
+    public ReplicaView View { get; } =
+        new(storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0))
+        {
+            StoredMembers = storage.Durable.LatestMembership(),
+            Values = store.Values,
+        };
+
+    public ulong Seed { get; init; }
+
+    /// <summary>
+    /// A random start for the numbers of requests, so that a late answer to an earlier process matches no new request. The highest bits
+    /// are zero, so that later numbers stay within the wire format's limit.
+    /// </summary>
+    public long FirstNumber => (long)(Seed >> 4);
+
+    public ILogStore Log { get; init; } = storage.Log;
+
+    /// <summary>Null if the node does not persist snapshots.</summary>
+    public SnapshotFiles? Snapshots { get; init; } = storage.Snapshots;
+
+    public SnapshotOptions SnapshotOptions { get; } =
+        options.Storage == StorageKind.Disk ? options.Snapshot : options.Snapshot.LimitToQuota(store.QuotaBytes);
+
+    public long LogMemoryBytes => options.Storage == StorageKind.Disk ? options.Log.LogMemoryBytes : long.MaxValue;
+
+    /// <summary>The last index of the replay. It falls if a leader replaces the end of the recovered log.</summary>
+    public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
+
+    /// <summary>Null if there is no disk.</summary>
+    public DiskGauge? Disk
+    {
+        get;
+        init
+        {
+            var firstLogBytes = storage.Log.SizeBytes;
+            (field = value)?.MeasureUse = () => MeasureDiskUse(View.LogSizeBytes is > 0 and var logBytes ? logBytes : firstLogBytes);
+            value?.UsualLogBytes = long.CreateSaturating(
+                (Int128)SnapshotOptions.SizeBytes + SnapshotOptions.TrailingSizeBytes + options.Log.SegmentSizeBytes);
+        }
+    }
+
+    public DescriptorAccount Descriptors { get; init; } = storage.Snapshots?.Files.Descriptors ?? DescriptorAccount.Unlimited;
+
+    /// <summary>Restarts the node with an empty state, because its state is damaged.</summary>
+    public Action? Repair { get; init; }
+
+    /// <summary>Like <see cref="Repair"/>, but the new data directory gets an incarnation above the given one.</summary>
+    public Action<ulong>? ReplaceDirectory { get; init; }
+
+    /// <summary>Restarts the node from its data directory. Null if it cannot do that.</summary>
+    public Action? Reload { get; init; }
+
+    public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
+
+    /// <summary>Returns the total time for which the garbage collector has paused the process. Zero in the simulator.</summary>
+    public Func<TimeSpan> GetCollectorPauses { get; init; } = static () => TimeSpan.Zero;
+
+    public ActorTally Tally { get; init; } = new();
+
+    public ILogger Logger { get; } = getLogger("ActorQuorum.Node");
+
+    public ILogger StorageLogger { get; } = getLogger("ActorQuorum.Storage");
+
+    /// <summary>The logger for roles, votes and replication.</summary>
+    public ILogger ElectionLogger { get; } = getLogger("ActorQuorum.Election");
+
+    public string NameOf(MemberId member) => View.NameOf(member);
+
+    /// <summary>Returns the highest feature level that a member supports, or null if the member is not connected.</summary>
+    public int? GetSupportedLevel(MemberId member) => member == Self ? store.Commands.SupportedLevel : peers.GetSupportedLevel(member);
+
+    public RaftOptions ToRaftOptions() => new()
+    {
+        Self = Self,
+        Incarnation = storage.Incarnation,
+        Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
+        IsJoining = identity.IsJoining || storage.IsReset,
+        Contact = ToContact(identity.Self),
+        Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
+        Heartbeat = options.Election.Heartbeat,
+        ElectionTimeout = options.Election.Timeout,
+        Priority = options.Election.Priority,
+        Seed = Seed,
+        AppendSizeBytes = options.Limits.AppendSizeBytes,
+        AppendWindow = options.Limits.AppendWindow,
+        AppendWindowBytes = Memory.Account?.AppendWindowBytes ?? long.MaxValue,
+        CatchUpRateBytes = options.Limits.CatchUpRateBytes,
+        ApplyWindow = options.Limits.ApplyWindow,
+        LogMemoryBytes = LogMemoryBytes,
+        TrailingEntries = SnapshotOptions.TrailingEntries,
+        TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,
+        HeldEntries = SnapshotOptions.HeldEntries,
+        HeldSizeBytes = SnapshotOptions.HeldSizeBytes,
+
+        // Twice the total size of the requests that can be pending, but at most a quarter of the heap. The limit is reached only if
+        // abandoned requests pile up in the log.
+        UncommittedSizeBytes = Math.Min(
+            2 * options.Limits.PendingSizeBytes * identity.Members.Count,
+            Math.Max(Memory.Account?.TotalBytes / 4 ?? long.MaxValue, 2L * options.Limits.RequestSizeBytes)),
+    };
+
+    private DiskUse MeasureDiskUse(long logBytes)
+    {
+        var (valueBytes, fileBytes) = store.Values?.Files.Measure() ?? default;
+        return new(logBytes + (Snapshots?.Newest?.SizeBytes ?? 0) + valueBytes, fileBytes, View.State.FootprintBytes);
+    }
+
+    private static MemberContact ToContact(MemberInfo member)
+    {
+        // A wildcard is not stored, so that the other members keep dialling the address in their own configuration.
+        var peer = HostAndPort.IsWildcard(member.PeerAddress) ? "" : member.PeerAddress;
+        var contact = new MemberContact(member.Name, peer, member.ClientAddress);
+        return contact.IsWithinBounds ? contact : MemberContact.Unknown;
+    }
+}

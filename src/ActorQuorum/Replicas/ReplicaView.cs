@@ -1,0 +1,192 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.RoleScripting;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>The values that a node's actors publish. Each value has one writer, and any thread can read it.</summary>
+internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first)
+{
+    private readonly AdvertisedAddresses _addresses = new(self, firstMembers);
+    private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
+    private volatile IReadOnlyList<MemberInfo>? _members;
+    private volatile bool _isDetached;
+    private volatile bool _isStopping;
+    private volatile int _mostMembers;
+    private bool _wasMember;
+    private volatile CoreStatus _core = CoreStatus.Initial;
+    private volatile PublishedState _state = first;
+    private volatile DiskSpace _diskSpace;
+    private readonly Lock _announceLock = new();
+    private bool _isSilent;
+
+    /// <summary>Raised by the ElectionActor when the role, term or leader changes.</summary>
+    public event Action<RoleChange>? RoleChanged;
+
+    /// <summary>Raised by the ElectionActor when the members change or become known.</summary>
+    public event Action? MembersChanged;
+
+    /// <summary>This node's client address in the last committed configuration, or null if the log has none.</summary>
+    public string? CommittedClientAddress { get; private set; }
+
+    public IReadOnlyList<MemberInfo> Members => _members ?? FirstMembers;
+
+    /// <summary>The latest configuration in the data directory at the start. It is newer than the node's settings.</summary>
+    public Membership StoredMembers
+    {
+        init => _members = value.Find(self.Id) is null ? null : ToMemberInfos(value);
+    }
+
+    /// <summary>
+    /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, no other node can
+    /// still be doing a leader's work.
+    /// </summary>
+    public int MostMembers => Math.Max(_mostMembers, Members.Count);
+
+    /// <summary>The state of the Raft core after the ElectionActor's last turn.</summary>
+    public CoreStatus Core
+    {
+        get => _core;
+        set => _core = value;
+    }
+
+    /// <summary>The state machine. The StorageActor publishes it before it reports a result or wakes a watch.</summary>
+    public PublishedState State
+    {
+        get => _state;
+        set => _state = value;
+    }
+
+    public DiskSpace DiskSpace
+    {
+        get => _diskSpace;
+        set => _diskSpace = value;
+    }
+
+    public bool IsStopping
+    {
+        get => _isStopping;
+        set => _isStopping = value;
+    }
+
+    public ProblemBoard Problems { get; } = new(self.Id);
+
+    /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>
+    public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
+
+    /// <summary>A histogram of the recent flushes of the log.</summary>
+    public RecentDurations RecentFlushes { get; } = new();
+
+    public object? Origin { get; set; }
+
+    public long LogSizeBytes { get; set; }
+
+    /// <summary>Null if the node has no disk.</summary>
+    public ValueStore? Values { get; init; }
+
+    /// <summary>The size of the value files, as the UpkeepActor last saw it.</summary>
+    public long ValueFilesBytes { get; set; }
+
+    public NodeStatus Status
+    {
+        get
+        {
+            // An installed snapshot is published before the core has heard of it.
+            var (state, core) = (State, Core);
+            return new()
+            {
+                ClusterId = clusterId,
+                Self = GetSelf(Members),
+                Members = Members,
+                Role = core.Role,
+                Term = core.Term,
+                Leader = core.Leader,
+                LastIndex = Math.Max(core.LastIndex, state.AppliedIndex),
+                CommitIndex = Math.Max(core.CommitIndex, state.AppliedIndex),
+                AppliedIndex = state.AppliedIndex,
+                Revision = state.View.Revision,
+                LogSizeBytes = LogSizeBytes,
+                StateSizeBytes = state.SizeBytes,
+                StateQuotaBytes = state.QuotaBytes,
+                StoreSizeBytes = state.StoreBytes,
+                DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? null : state.DiskQuotaBytes,
+                ValueFilesSizeBytes = ValueFilesBytes,
+                CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
+                Trouble = core.Trouble,
+                Problems = Problems.Published,
+                Origin = Origin,
+                FeatureLevel = state.View.Level,
+            };
+        }
+    }
+
+    public string NameOf(MemberId id)
+    {
+        foreach (var member in Members)
+            if (member.Id == id)
+                return member.Name;
+        foreach (var member in firstMembers)
+            if (member.Id == id)
+                return member.Name;
+        return id.IsNone ? "nobody" : id.ToString();
+    }
+
+    public IReadOnlyList<MemberInfo> FirstMembers => field ??= [.. firstMembers.Select(_addresses.Of)];
+
+    /// <summary>Whether the leader could be a new member that this node has not heard of.</summary>
+    public bool MayNotKnowItsLeader => Core is { CanVote: false } or { Leader.IsNone: true };
+
+    /// <summary>Whether this node was removed: a committed configuration contained it, and a later one does not.</summary>
+    public bool IsDetached => _isDetached;
+
+    /// <summary>Adopts the members of a committed configuration. Until then, the members are those of the start.</summary>
+    public void ApplyConfiguration(ConfigurationInUse configuration)
+    {
+        _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
+        if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
+        _members = ToMemberInfos(configuration.Latest);
+        CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
+
+        // A joining node may replay a configuration from before it was added. That is not a removal.
+        _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
+        _wasMember |= configuration.Latest.Find(self.Id) is not null;
+        MembersChanged?.Invoke();
+    }
+
+    /// <inheritdoc cref="AdvertisedAddresses.Of(ClusterMember)"/>
+    public MemberInfo ToMemberInfo(ClusterMember member) => _addresses.Of(member);
+
+    private MemberInfo[] ToMemberInfos(Membership membership) =>
+        [.. membership.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
+
+    private MemberInfo GetSelf(IReadOnlyList<MemberInfo> members)
+    {
+        foreach (var member in members)
+            if (member.Id == self.Id)
+                return _hasWildcard ? member with { Name = self.Name } : self with { IsLearner = member.IsLearner };
+        return _hasWildcard ? FirstMembers.First(member => member.Id == self.Id) : self;
+    }
+
+    public ScriptRole RoleAt(RoleChange change) =>
+        new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
+
+    /// <summary>Notifies the listeners, unless <see cref="Silence"/> was called.</summary>
+    public void Announce(RoleChange change)
+    {
+        lock (_announceLock)
+        {
+            if (!_isSilent) RoleChanged?.Invoke(change);
+        }
+    }
+
+    /// <summary>Suppresses role notifications from now on, so that listeners do not act on an election won during shutdown.</summary>
+    public void Silence()
+    {
+        lock (_announceLock) _isSilent = true;
+    }
+}

@@ -1,0 +1,92 @@
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Etcd;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Replicas;
+
+internal static class RecoveredEntries
+{
+    /// <summary>Whether the entries after the snapshot are too many for a request to wait for them.</summary>
+    public static bool IsLongReplay(this DurableState durable)
+    {
+        const int LongEntries = 1000;
+        const long LongBytes = 4 << 20;
+        return durable.LastIndex - durable.Snapshot.Index >= LongEntries
+            || durable.Entries.Where(entry => entry.Index > durable.Snapshot.Index).Sum(entry => (long)entry.SizeBytes) >= LongBytes;
+    }
+}
+
+/// <summary>
+/// Follows a node from the opening of its ports until it serves reads, and reports the progress as a problem and in the log. The commit
+/// index is not stored, so a node replays its log only when it has a leader. It then catches up with what it has missed.
+/// </summary>
+internal sealed class StartProgress(Replica node, bool isLongReplay)
+{
+    public static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(3);
+
+    /// <summary>A start with a short log is reported only if it takes longer than this with a leader.</summary>
+    private static readonly TimeSpan s_quietTime = TimeSpan.FromSeconds(1);
+
+    /// <summary>Nobody waits longer for one entry, or for the leader's snapshot.</summary>
+    private static readonly TimeSpan s_maxStall = TimeSpan.FromMinutes(1);
+
+    /// <summary>How long a replay may lack a leader or a value before nobody waits for it. It allows for an election.</summary>
+    private readonly TimeSpan _patience = TimeSpan.FromSeconds(1) + (3 * node.Options.Election.Timeout);
+    private readonly long _firstIndex = node.Storage.Durable.Snapshot.Index;
+    private long _appliedIndex;
+    private TimeSpan _advancedAt;
+    private TimeSpan _leaderSeenAt;
+    private TimeSpan _leaderMissedAt;
+    private TimeSpan _unblockedAt;
+    private TimeSpan _nextLogAt = LogPeriod;
+
+    /// <summary>The commit index of the first leader. The node serves reads when it has applied this index.</summary>
+    public long? LeaderIndex { get; set; }
+
+    public bool HasStarted { get; private set; }
+
+    /// <summary>Whether a long replay is running, or is likely to begin without the start of another member.</summary>
+    public bool IsWorthWaiting { get; private set; }
+
+    /// <param name="now">The time since the first call.</param>
+    public void Update(TimeSpan now)
+    {
+        var (view, applied) = (node.View, node.View.State.AppliedIndex);
+        var (hasLeader, replayEnd) = (!view.Core.Leader.IsNone, node.ReplayEnd);
+        if (applied != _appliedIndex) (_appliedIndex, _advancedAt) = (applied, now);
+        if (hasLeader) _leaderSeenAt = now;
+        else _leaderMissedAt = now;
+        if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
+
+        // A blocked node has another problem, which says what to do. It must accept the operator's commands.
+        var isBlocked = now - _unblockedAt > _patience;
+        var isReplaying = applied < replayEnd;
+        HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
+        IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _patience && now - _advancedAt <= s_maxStall;
+        var isSlow = (isLongReplay && isReplaying) || (now - _leaderMissedAt > s_quietTime && (isReplaying || applied < LeaderIndex));
+        if (!isSlow || isBlocked)
+        {
+            view.Problems.Clear(ProblemKind.Starting);
+            if (HasStarted) node.Logger.LogInformation("{Node} has started, and serves reads", node.Name);
+            return;
+        }
+
+        var progress = $"{node.Name}{EtcdErrors.Starting}{Describe(hasLeader, applied, replayEnd)}.";
+        view.Problems.Set(new(
+            ProblemKind.Starting, progress,
+            hasLeader ? "Wait, or use another member." : "Check that a majority of the members is running and connected."));
+
+        // The LeaderlessLog reports a missing leader.
+        if (!hasLeader || now < _nextLogAt) return;
+        _nextLogAt = now + LogPeriod;
+        node.Logger.LogInformation("{Progress}", progress.TrimEnd('.'));
+    }
+
+    private string Describe(bool hasLeader, long applied, long replayEnd)
+    {
+        var (done, all) = (applied - _firstIndex, replayEnd - _firstIndex);
+        return !hasLeader ? $"it needs a leader before it can replay {all - done} entries of its log"
+            : done < all ? $"it has replayed {100 * done / all}% of its log ({done} of {all} entries)"
+            : $"it is catching up with the leader, and has applied entry {applied} of {LeaderIndex}";
+    }
+}

@@ -1,0 +1,32 @@
+using ActorQuorum.Core.Raft;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>The sentences that logs, probes, <c>aq status</c> and the web page use for a member in trouble.</summary>
+internal static class TroubleText
+{
+    public static string Describe(this MemberTrouble trouble, string member) => trouble switch
+    {
+        MemberTrouble.DiskHung => $"The disk of {member} does not complete its writes, so its data is not up to date.",
+        MemberTrouble.LostEntries => $"{member} has lost entries that it had acknowledged: its data directory is an older copy.",
+        MemberTrouble.Superseded => $"The cluster ignores the data directory of {member}, because it knows one that seems to be newer.",
+        _ => "",
+    };
+
+    public static string Advise(this MemberTrouble trouble) => trouble switch
+    {
+        MemberTrouble.DiskHung => "Check that disk. The member continues when the disk responds.",
+        MemberTrouble.LostEntries =>
+            "It will copy the leader's data automatically, if the others have a majority (docs/operate/recovery.md).",
+        MemberTrouble.Superseded => "It will copy the leader's data automatically.",
+        _ => "",
+    };
+
+    /// <summary>Why a node cannot do its job, and what to do. Null if it can, even if it has lost some values.</summary>
+    public static string? GetProblem(this NodeStatus status) =>
+        status.Trouble != MemberTrouble.None ? $"{status.Trouble.Describe(status.Self.Name)} {status.Trouble.Advise()}"
+        : status.GetOwnProblems().FirstOrDefault(problem => problem.Is(ProblemKind.Starting) || problem.Is(ProblemKind.CannotCatchUp))
+            is { } problem ? problem.ToString()
+        : status.CanVote ? null
+        : "the cluster has not accepted this node's data directory yet, so the node cannot vote";
+}

@@ -1,0 +1,50 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>The write session in which a node numbers the commands of its callers, so that it can retry them (dissertation §6.3).</summary>
+internal sealed class OwnSession(Replica node, PendingRequests pending)
+{
+    private static readonly TimeSpan s_maxReplayWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>The entry in the recovered log that allows sessions, or zero.</summary>
+    private readonly long _levelIndex = node.Storage.Durable.Entries.FirstOrDefault(entry =>
+        entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) >= FeatureLevel.WriteSessions)?.Index ?? 0;
+
+    /// <summary>The requests that have the numbers from the floor upwards.</summary>
+    private readonly Queue<long> _requestIds = new();
+
+    private long _nextNumber;
+
+    /// <summary>
+    /// Numbers a command, unless its client has, or the cluster's feature level forbids it. Returns false if the command should wait,
+    /// because this node has restarted and is about to reach the level again.
+    /// </summary>
+    public bool TryNumber(Request request, TimeSpan now)
+    {
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false, Numbered.IsEmpty: true }) return true;
+        var state = node.View.State;
+
+        // Giving up values twice changes nothing, so that command can be retried without a number.
+        if (WriteEnvelope.Open(request.Payload, out _).Number is not null || GiveUpCommand.Is(request.Payload.Span))
+        {
+            request.Numbered = request.Payload;
+        }
+        else if (state.View.Level >= FeatureLevel.WriteSessions)
+        {
+            while (_requestIds.TryPeek(out var id) && pending.Find(id) is null) _requestIds.Dequeue();
+            var number = new WriteNumber((long)node.Seed, _nextNumber, _nextNumber - _requestIds.Count, state.AppliedIndex);
+            request.Numbered = WriteEnvelope.AddNumber(request.Payload.Span, number with { IsFromNode = true });
+            _requestIds.Enqueue(request.Id);
+            _nextNumber++;
+        }
+
+        return !request.Numbered.IsEmpty || state.AppliedIndex >= _levelIndex
+            || now >= request.Deadline - request.Timeout + s_maxReplayWait;
+    }
+}

@@ -1,0 +1,159 @@
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.RoleScripting;
+
+/// <summary>
+/// Runs on-leader when the node gains leadership, and on-follower when it loses leadership or first follows a leader.
+/// Scripts run one at a time. While a script is running, only the latest change is kept, so the last script to run always matches
+/// the current role. An on-leader script is stopped when its leadership ends. Reporting a change never blocks.
+/// </summary>
+#pragma warning disable CA1001 // A CancellationTokenSource without a timer holds only memory.
+internal sealed class RoleScripts
+#pragma warning restore CA1001
+{
+    private readonly Lock _gate = new();
+    private readonly string _node;
+    private readonly RoleScript? _onLeader;
+    private readonly RoleScript? _onFollower;
+    private readonly Func<RoleScript, ScriptRole, CancellationToken, Task> _run;
+    private readonly ILogger _logger;
+
+    private ScriptRole? _latestRole;
+    private ScriptRole? _lastRunRole;
+    private Task _work = Task.CompletedTask;
+    private CancellationTokenSource _leadership = new();
+    private int _skippedChanges;
+    private bool _isWorking;
+    private bool _isStopped;
+
+    public RoleScripts(
+        string node, RoleScript? onLeader, RoleScript? onFollower, Func<RoleScript, ScriptRole, CancellationToken, Task> run,
+        ILogger logger) =>
+        (_node, _onLeader, _onFollower, _run, _logger) = (node, onLeader, onFollower, run, logger);
+
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>Ends what the last on-leader script left running.</summary>
+    public Func<Task> EndLeaderProcesses { get; init; } = () => Task.CompletedTask;
+
+    /// <summary>Completes when no script is running or queued.</summary>
+    public Task Idle
+    {
+        get
+        {
+            lock (_gate) return _work;
+        }
+    }
+
+    /// <summary>Checks that the scripts can be run, before the node starts.</summary>
+    /// <exception cref="UnusableScriptException">A script is missing or not executable.</exception>
+    public static void Check(Configuration.RoleOptions options)
+    {
+        _ = RoleScript.Create("on-leader", options.OnLeader);
+        _ = RoleScript.Create("on-follower", options.OnFollower);
+    }
+
+    /// <summary>Creates the runner for a node, and checks its scripts.</summary>
+    /// <exception cref="UnusableScriptException">A script is missing or not executable.</exception>
+    public static RoleScripts Create(Configuration.RoleOptions options, string node, string cluster, TimeProvider time, ILogger logger)
+    {
+        var run = new ScriptRunner(node, cluster, options.Timeout, time, logger);
+        return new(
+            node, RoleScript.Create("on-leader", options.OnLeader), RoleScript.Create("on-follower", options.OnFollower),
+            run.RunAsync, logger)
+        {
+            Time = time, EndLeaderProcesses = run.EndLeaderProcessesAsync,
+        };
+    }
+
+    public void ReportRole(ScriptRole role)
+    {
+        lock (_gate)
+        {
+            if (!_isStopped) Schedule(role);
+        }
+    }
+
+    /// <summary>
+    /// Reports that the node has stopped. If on-leader ran last, on-follower runs to undo its work. The task completes when all
+    /// scripts have exited or timed out.
+    /// </summary>
+    public Task StopAsync()
+    {
+        lock (_gate)
+        {
+            if (_isStopped) return _work;
+            _isStopped = true;
+            if (_lastRunRole is { IsLeader: true } leaderRole) Schedule(new ScriptRole(false, "", (_latestRole ?? leaderRole).Fence));
+            else _latestRole = _lastRunRole;
+            return _work;
+        }
+    }
+
+    private void Schedule(ScriptRole role)
+    {
+        if (_isWorking && _latestRole is { } waiting && waiting.IsChangeFrom(_lastRunRole) && role.IsChangeFrom(waiting)) _skippedChanges++;
+        _latestRole = role;
+
+        // When the only member stops, no other leader follows, so its script may finish.
+        if (_isWorking && _lastRunRole is { IsLeader: true } leader && role.IsChangeFrom(leader) && !(_isStopped && leader.IsOnlyMember))
+            _ = _leadership.CancelAsync();
+        if (_isWorking || !role.IsChangeFrom(_lastRunRole)) return;
+
+        // This role is handled even if the role changes again before the task starts.
+        (_isWorking, _lastRunRole, _leadership) = (true, role, new());
+        _work = Task.Run(() => RunPendingAsync(role));
+    }
+
+    private async Task RunPendingAsync(ScriptRole first)
+    {
+        for (ScriptRole? role = first; role is not null; role = Next())
+        {
+            // on-follower runs first, because it may know a better way to stop these processes.
+            if (!role.IsLeader && _onFollower is not null)
+                await TryAsync(_onFollower, () => _run(_onFollower, role, CancellationToken.None)).ConfigureAwait(false);
+            if (_onLeader is null) continue;
+            await TryAsync(_onLeader, EndLeaderProcesses).ConfigureAwait(false);
+            if (role.IsLeader) await TryAsync(_onLeader, () => LeadAsync(_onLeader, role, _leadership.Token)).ConfigureAwait(false);
+        }
+    }
+
+    private async Task LeadAsync(RoleScript script, ScriptRole role, CancellationToken leadership)
+    {
+        await LeaderDelay.WaitAsync(role.StartDelay, Time, leadership).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!leadership.IsCancellationRequested) await _run(script, role, leadership).ConfigureAwait(false);
+    }
+
+    private ScriptRole? Next()
+    {
+        int skippedChanges;
+        ScriptRole? next;
+        lock (_gate)
+        {
+            (skippedChanges, _skippedChanges) = (_skippedChanges, 0);
+            _isWorking = _latestRole is not null && (_latestRole.IsChangeFrom(_lastRunRole) || _leadership.IsCancellationRequested);
+            next = _isWorking ? _lastRunRole = _latestRole : null;
+            _leadership = new();
+        }
+
+        if (skippedChanges > 0)
+            _logger.LogWarning(
+                "{Node} changed its role {Count} more times while a script was running. Only the latest role counts",
+                _node, skippedChanges);
+        return next;
+    }
+
+    private async Task TryAsync(RoleScript script, Func<Task> step)
+    {
+        try
+        {
+            await step().ConfigureAwait(false);
+        }
+#pragma warning disable CA1031 // A failed script must stop neither the next script nor the node.
+        catch (Exception cause)
+#pragma warning restore CA1031
+        {
+            _logger.LogError(cause, "{Node} {Script}: running {Path} failed: {Cause}", _node, script.Name, script.Path, cause.Message);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// The fields of a CompactionRequest. The <c>physical</c> field is ignored, because compacted revisions become unreadable immediately.
+/// </summary>
+internal struct CompactionFields : IWireFields
+{
+    /// <summary>The oldest revision that stays readable.</summary>
+    public long Revision { get; private set; }
+
+    public static Refusal? Read(ReadOnlyMemory<byte> request, out CompactionFields fields)
+    {
+        fields = default;
+        return WireFields.TryRead(request, ref fields) ? null : Refusal.MalformedMessage;
+    }
+
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
+    {
+        if (reader.Tag != (1 << 3 | (uint)WireType.Varint))
+        {
+            return false;
+        }
+
+        Revision = reader.Number();
+        return true;
+    }
+}

@@ -1,0 +1,39 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>The fields of a DeleteRangeRequest. Byte fields are slices of the request.</summary>
+internal struct DeleteRangeFields : IWireFields
+{
+    private KeyInterval _interval;
+
+    public readonly KeyInterval Interval => _interval;
+
+    /// <summary>Whether the response must contain the deleted versions.</summary>
+    public bool WantsPrevious { get; private set; }
+
+    public static Refusal? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields)
+    {
+        fields = default;
+        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
+            : fields.Interval.Start.IsEmpty ? Refusal.NoKey
+            : null;
+    }
+
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
+    {
+        if (_interval.TryReadField(ref reader, message))
+        {
+            return true;
+        }
+
+        if (reader.Tag != (3 << 3 | (uint)WireType.Varint))
+        {
+            return false;
+        }
+
+        WantsPrevious = reader.Bool();
+        return true;
+    }
+}

@@ -1,0 +1,38 @@
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>Encodes changes as etcd's events.</summary>
+internal static class EventAnswer
+{
+    private const int EventsField = 11;
+    private const int TypeField = 1;
+    private const int KeyValueField = 2;
+    private const int PreviousField = 3;
+    private const ulong Delete = 1;
+
+    public static long GetSize(KeyVersion change, KeyVersion? previous) => WireWriter.LengthFieldSize(MessageSize(change, previous));
+
+    /// <summary>Encodes an event as a field of a WatchResponse. A delete event carries only the key and the revision.</summary>
+    public static byte[] Encode(KeyVersion change, KeyVersion? previous)
+    {
+        var size = MessageSize(change, previous);
+        var field = new byte[WireWriter.LengthFieldSize(size)];
+        var writer = new WireWriter(field);
+        writer.Length(EventsField, (int)size);
+        writer.Number(TypeField, GetEventType(change));
+        KeyValueAnswer.Write(ref writer, KeyValueField, ToSlot(change), keysOnly: false);
+        if (previous is not null) KeyValueAnswer.Write(ref writer, PreviousField, ToSlot(previous), keysOnly: false);
+        return field;
+    }
+
+    private static long MessageSize(KeyVersion change, KeyVersion? previous) =>
+        WireWriter.NumberFieldSize(GetEventType(change)) + KeyValueAnswer.GetSize(ToSlot(change), keysOnly: false)
+        + (previous is null ? 0 : KeyValueAnswer.GetSize(ToSlot(previous), keysOnly: false));
+
+    private static ulong GetEventType(KeyVersion change) => change.IsLive ? 0 : Delete;
+
+    private static IndexSlot ToSlot(KeyVersion version) => new(version.Key, version);
+}

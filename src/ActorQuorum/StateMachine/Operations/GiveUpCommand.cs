@@ -1,0 +1,100 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Collections.Immutable;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// <see cref="CommandKind.GiveUpValues"/> (docs/operate/recovery.md, "Give up lost values"). Its bytes are the blocked entry (8 bytes), and
+/// for each value its revision (8 bytes), the length of its key (4 bytes) and the key. It never has an envelope, so its prefix identifies
+/// it.
+/// </summary>
+/// <param name="BlockedIndex">The earlier entry that is refused and gives up the values, or zero, or <see cref="WhenNeeded"/>.</param>
+/// <param name="Values">The versions whose values are lost.</param>
+internal sealed record GiveUpCommand(long BlockedIndex, ImmutableArray<(byte[] Key, long Revision)> Values)
+{
+    /// <summary>Any earlier entry that needs one of the values is refused. Only the log of a new cluster of one can have this.</summary>
+    public const long WhenNeeded = -1;
+
+    /// <summary>Deleting this many keys takes about a millisecond.</summary>
+    public const int MaxValues = 1000;
+
+    /// <summary>A leader whose disk is nearly full still accepts a command of this size.</summary>
+    private const int MaxBytes = 60 << 10;
+    private const int ValueHeadBytes = sizeof(long) + sizeof(int);
+
+    private static readonly byte s_format = Command.AddPrefix(new byte[Command.PrefixBytes], default, Caller.Process).Span[0];
+
+    public static bool Is(ReadOnlySpan<byte> command) =>
+        command is [var format, (byte)CommandKind.GiveUpValues, ..] && format == s_format;
+
+    /// <summary>Splits values into commands of a limited size.</summary>
+    public static IEnumerable<GiveUpCommand> Split(
+        long blockedIndex, IEnumerable<(byte[] Key, long Revision)> values, int maxBytes = MaxBytes)
+    {
+        var (batch, sizeBytes) = (new List<(byte[], long)>(), 0);
+        foreach (var value in values)
+        {
+            sizeBytes += ValueHeadBytes + value.Key.Length;
+            if (batch.Count == MaxValues || (batch.Count > 0 && sizeBytes > Math.Min(maxBytes, MaxBytes)))
+            {
+                yield return new(blockedIndex, [.. batch]);
+                (batch, sizeBytes) = ([], ValueHeadBytes + value.Key.Length);
+            }
+
+            batch.Add(value);
+        }
+
+        if (batch.Count > 0) yield return new(blockedIndex, [.. batch]);
+    }
+
+    /// <summary>Returns null if the request is malformed.</summary>
+    public static GiveUpCommand? Read(ReadOnlySpan<byte> request)
+    {
+        if (!BinaryPrimitives.TryReadInt64LittleEndian(request, out var blockedIndex)) return null;
+        var values = ImmutableArray.CreateBuilder<(byte[], long)>();
+        for (var rest = request[sizeof(long)..]; !rest.IsEmpty;)
+        {
+            if (rest.Length < ValueHeadBytes || values.Count == MaxValues) return null;
+            var length = BinaryPrimitives.ReadInt32LittleEndian(rest[sizeof(long)..]);
+            if (length < 1 || length > rest.Length - ValueHeadBytes) return null;
+            values.Add((rest.Slice(ValueHeadBytes, length).ToArray(), BinaryPrimitives.ReadInt64LittleEndian(rest)));
+            rest = rest[(ValueHeadBytes + length)..];
+        }
+
+        return new(blockedIndex, values.ToImmutable());
+    }
+
+    /// <summary>Returns null for any other command.</summary>
+    public static GiveUpCommand? Decode(ReadOnlySpan<byte> command) => Is(command) ? Read(command[Command.PrefixBytes..]) : null;
+
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        Span<byte> head = stackalloc byte[ValueHeadBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(head[Command.PrefixBytes..], BlockedIndex);
+        buffer.Write(head[..(Command.PrefixBytes + sizeof(long))]);
+        foreach (var (key, revision) in Values)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(head, revision);
+            BinaryPrimitives.WriteInt32LittleEndian(head[sizeof(long)..], key.Length);
+            buffer.Write(head);
+            buffer.Write(key);
+        }
+
+        return Command.AddPrefix(buffer.WrittenSpan.ToArray(), CommandKind.GiveUpValues, Caller.Process);
+    }
+}
+
+/// <summary>A command in this node's log that changes the effect of an earlier entry.</summary>
+internal sealed record LoggedGiveUp(long Index, long Term, GiveUpCommand Command, bool IsCommitted = false)
+{
+    /// <summary>Returns null for any other entry.</summary>
+    public static LoggedGiveUp? From(Entry entry) =>
+        entry.Kind == EntryKind.Command && GiveUpCommand.Decode(entry.Payload.Span) is { BlockedIndex: not 0 } command
+        && command.BlockedIndex < entry.Index
+            ? new(entry.Index, entry.Term, command)
+            : null;
+}

@@ -1,0 +1,107 @@
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// Builds the responses to range requests. A plain read of the newest revision is encoded directly from the index. For historical,
+/// sorted or filtered reads, the keys are collected first.
+/// </summary>
+internal static class RangeAnswer
+{
+    /// <summary>Additional room for a sort with a limit, so that a small limit does not sort after every few keys.</summary>
+    private const int SpareKeys = 256;
+
+    /// <summary>Returns the response, or null if it would be too large.</summary>
+    /// <remarks>
+    /// A query gives up if the budget has no room for the collected keys. A command goes on, because every member must find the same size.
+    /// Only one command runs at a time.
+    /// </remarks>
+    public static EncodedAnswer? Encode(
+        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
+    {
+        if (revision != KeyIndexRoot.Newest || !fields.IsInKeyOrder)
+        {
+            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
+        }
+
+        if (fields.Interval.IsSingle && !fields.CountOnly)
+        {
+            var isFound = root.TryFind(fields.Interval.Start.Span, out var found);
+            return isFound ? KeyValueAnswer.Range(found, fields.KeysOnly, memory) : default(EncodedAnswer);
+        }
+
+        var count = root.Count(fields.Interval);
+        var selected = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
+        return KeyValueAnswer.Range(root, fields, selected, count, sizeLimitBytes, memory);
+    }
+
+    private static EncodedAnswer? CollectAndEncode(
+        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
+    {
+        var (count, matches, sizeBytes) = (0, 0, 0L);
+        foreach (var slot in root.Scan(fields.Interval, revision))
+        {
+            count++;
+            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
+            matches++;
+            sizeBytes += KeyValueAnswer.GetSize(slot, fields.KeysOnly);
+        }
+
+        // The size of a complete response does not depend on its order, so one that will not be built needs no sorting.
+        var hasMore = fields.Limit > 0 && matches > fields.Limit;
+        if (!hasMore)
+        {
+            sizeBytes += WireWriter.NumberFieldSize((ulong)count);
+            if (sizeBytes > sizeLimitBytes) return null;
+            if (memory is null || !memory.TryTakeAnswer(sizeBytes)) return new EncodedAnswer(sizeBytes, default);
+            memory.ReturnAnswer(sizeBytes);
+        }
+
+        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
+        var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
+        var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
+        var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
+        var (budget, workBytes) = (isQuery ? memory : null, (long)capacity * VersionSort.GetBytesPerKey(fields.SortTarget));
+        if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(workBytes, default);
+        try
+        {
+            var found = Collect(root, fields, revision, new KeyVersion[capacity], isLimitedFirst);
+            if (isSorted) VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+            if (hasMore && found.Length > fields.Limit) found = found[..(int)fields.Limit];
+            return KeyValueAnswer.Range(found, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
+        }
+        finally
+        {
+            budget?.ReturnAnswer(workBytes);
+        }
+    }
+
+    /// <summary>Collects the keys that can be in the response. Whenever the buffer is full, it drops those beyond the limit.</summary>
+    private static Span<KeyVersion> Collect(
+        KeyIndexRoot root, in RangeFields fields, long revision, KeyVersion[] found, bool isLimitedFirst)
+    {
+        var filled = 0;
+        for (var scan = root.Scan(fields.Interval, revision); found.Length > 0 && scan.MoveNext();)
+        {
+            if (IsOutOfBounds(scan.Current.Newest, fields)) continue;
+            if (filled == found.Length)
+            {
+                if (isLimitedFirst || fields.Limit <= 0 || fields.Limit >= filled) break;
+                VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+                filled = (int)fields.Limit;
+            }
+
+            found[filled++] = scan.Current.Newest;
+        }
+
+        return found.AsSpan(0, filled);
+    }
+
+    private static bool IsOutOfBounds(KeyVersion version, in RangeFields fields) =>
+        (fields.MaxModRevision != 0 && version.ModRevision > fields.MaxModRevision)
+        || (fields.MinModRevision != 0 && version.ModRevision < fields.MinModRevision)
+        || (fields.MaxCreateRevision != 0 && version.CreateRevision > fields.MaxCreateRevision)
+        || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
+}

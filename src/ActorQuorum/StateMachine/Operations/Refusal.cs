@@ -1,0 +1,110 @@
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// The reason why a request is refused, as the gRPC code and message that etcd clients expect. The refusal is the same on every node,
+/// whether the client-facing server or the state machine detects the problem. Methods that return a nullable refusal return null on
+/// success.
+/// </summary>
+internal sealed record Refusal(int Code, string Error)
+{
+    private const int InvalidArgument = 3;
+    private const int NotFound = 5;
+    private const int ResourceExhausted = 8;
+    private const int FailedPrecondition = 9;
+    private const int OutOfRange = 11;
+    private const int NotImplemented = 12;
+    private const int Internal = 13;
+    private const int Unavailable = 14;
+    private const int DataLoss = 15;
+
+    public static Refusal NoKey { get; } = new(InvalidArgument, "etcdserver: key is not provided");
+
+    /// <summary>The lease does not exist or has expired.</summary>
+    public static Refusal NoSuchLease { get; } = new(NotFound, EtcdErrors.NoSuchLease);
+
+    public static Refusal LeaseExists { get; } = new(FailedPrecondition, "etcdserver: lease already exists");
+
+    /// <summary>The time to live is longer than <see cref="Index.LeaseTable.MaxTtlSeconds"/>.</summary>
+    public static Refusal LeaseTooLong { get; } = new(OutOfRange, "etcdserver: too large lease TTL");
+
+    /// <summary>A put sets <c>ignore_value</c> but also specifies a value.</summary>
+    public static Refusal ValueProvided { get; } = new(InvalidArgument, "etcdserver: value is provided");
+
+    /// <summary>A put sets <c>ignore_lease</c> but also specifies a lease.</summary>
+    public static Refusal LeaseProvided { get; } = new(InvalidArgument, "etcdserver: lease is provided");
+
+    /// <summary>
+    /// A put sets <c>ignore_value</c> or <c>ignore_lease</c> for a missing key. etcd also uses this error for an empty txn operation.
+    /// </summary>
+    public static Refusal NoSuchKey { get; } = new(InvalidArgument, "etcdserver: key not found");
+
+    public static Refusal UnknownSort { get; } = new(InvalidArgument, "etcdserver: invalid sort option");
+
+    /// <summary>A read, or a compaction, below the compacted revision.</summary>
+    public static Refusal Compacted { get; } = new(OutOfRange, "etcdserver: mvcc: required revision has been compacted");
+
+    public static Refusal FutureRevision { get; } = new(OutOfRange, "etcdserver: mvcc: required revision is a future revision");
+
+    /// <summary>A txn with more than <see cref="TxnFields.OperationLimit"/> compares or operations.</summary>
+    public static Refusal TooManyOperations { get; } = new(InvalidArgument, "etcdserver: too many operations in txn request");
+
+    /// <summary>A txn puts a key twice, or puts and deletes it.</summary>
+    public static Refusal DuplicateKey { get; } = new(InvalidArgument, "etcdserver: duplicate key given in txn request");
+
+    public static Refusal MalformedMessage { get; } =
+        new(Internal, "grpc: error unmarshalling request: the bytes are not a valid message of this kind");
+
+    public static Refusal AnswerTooLarge { get; } = new(
+        ResourceExhausted,
+        $"etcdserver: the answer exceeds {KeyValueAnswer.SizeLimitBytes >> 20} MiB; ask for fewer keys at a time, or without values");
+
+    /// <summary>The receiving node refuses the txn before it reaches the log (see <see cref="RequestCost.IsExcessive"/>).</summary>
+    public static Refusal TooMuchWork { get; } =
+        new(InvalidArgument, "actorquorum: the transaction would visit too much data; use fewer or smaller ranges");
+
+    /// <summary>The response to a query does not currently fit into the client memory budget.</summary>
+    public static Refusal NoMemory { get; } = new(
+        ResourceExhausted,
+        "actorquorum: there is no memory for the answer now (limits.client-memory); "
+        + "ask for fewer keys at a time, or retry the request later");
+
+    /// <summary>
+    /// The command was applied, but its response does not fit into the client memory budget. Clients must not assume that it failed.
+    /// </summary>
+    public static Refusal AnswerLost { get; } = new(
+        Unavailable,
+        $"{EtcdErrors.TookEffect}, but there is no memory for its answer (limits.client-memory); read the keys instead");
+
+    /// <summary>An earlier attempt was applied, and its response was too large to keep.</summary>
+    public static Refusal AnswerNotKept { get; } =
+        new(Unavailable, $"{EtcdErrors.TookEffect} in an earlier attempt, but its answer was too large to keep; read the keys instead");
+
+    /// <summary>This attempt had no effect, and the store no longer knows about earlier ones.</summary>
+    public static Refusal SessionExpired { get; } = new(Unavailable, EtcdErrors.SessionExpired);
+
+    /// <summary>The request needs a damaged value, and had no effect.</summary>
+    public static Refusal ValueLost { get; } = new(
+        DataLoss,
+        "actorquorum: a value on this member's disk is damaged, and no other member has supplied it; `aq give-up` lists the lost "
+        + "keys. Give them up, or restore a backup");
+
+    public static Refusal TooManyIdempotencyKeys { get; } = new(ResourceExhausted, EtcdErrors.TooManyKeys);
+
+    public static Refusal IdempotencyKeyReused { get; } =
+        new(FailedPrecondition, "actorquorum: this idempotency key was used for a different request; give each write its own key");
+
+    public static Refusal UnknownCommand { get; } =
+        new(NotImplemented, "actorquorum: this version does not support this kind of command");
+
+    /// <summary>Returns why there was no memory for the answer to a query. The error is final if the answer can never fit.</summary>
+    /// <param name="sizeBytes">The size of the answer.</param>
+    /// <param name="maxBytes">The size of the largest answer of this kind that the budget can hold.</param>
+    public static Refusal NoMemoryFor(long sizeBytes, long maxBytes) => sizeBytes <= maxBytes ? NoMemory : new(
+        InvalidArgument,
+        $"actorquorum: the answer has {sizeBytes} bytes, but this member has memory for {maxBytes}; "
+        + "ask for less with limit or keys_only, or raise limits.client-memory and the memory of the process");
+
+    public CommandResult At(long revision) => new(Code, Error, revision, default);
+}

@@ -1,0 +1,183 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// Estimates whether a request visits many keys or copies a lot of data. The scan stops at the first limit it reaches. Estimates can
+/// differ between nodes, so they must never change the result of a committed command.
+/// </summary>
+internal ref struct RequestCost
+{
+    public const int MaxCheapReadBytes = 256 << 10;
+    private const int MaxCheapReadKeys = 256;
+
+    // A write within these limits takes a few milliseconds.
+    private const int MaxCheapWriteBytes = 4 << 20;
+    private const int MaxCheapWriteKeys = 4096;
+    private const int MaxUncountedValues = 2;
+
+    // A transaction with more ranges is always expensive, because other writes can fill them after the estimate.
+    private const int MaxCheapWriteRanges = 16;
+
+    // A transaction may visit the whole store a few times, plus a fixed allowance that matters for small stores.
+    private const int MaxPasses = 4;
+    private const int AllowedKeys = 1_000_000;
+    private const long AllowedBytes = 1L << 30;
+
+    private readonly KeyIndexRoot _index;
+    private readonly long _revision;
+    private long _keysLeft;
+    private long _bytesLeft;
+    private long _mostSkipped;
+    private long _putBytes;
+    private int _puts;
+    private int _ranges;
+
+    private RequestCost(KeyIndexRoot index, long revision, long maxKeys, long maxBytes) =>
+        (_index, _revision, _keysLeft, _bytesLeft) = (index, revision, maxKeys, maxBytes);
+
+    /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
+    private bool ScansHistory { get; init; }
+
+    /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
+    public static bool NeedsSpace(ReadOnlyMemory<byte> command) =>
+        !Command.TryDecode(command, out var kind, out var request) || NeedsSpace(kind, request);
+
+    public static bool NeedsSpace(CommandKind kind, ReadOnlyMemory<byte> request) =>
+        kind is CommandKind.Put or CommandKind.LeaseGrant or CommandKind.Process
+        || (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null && (HasPut(txn.Success) || HasPut(txn.Failure)));
+
+    /// <summary>An invalid query is cheap, because it is refused at once.</summary>
+    public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, KeyIndexRoot index, long revision)
+    {
+        var cost = new RequestCost(index, revision, MaxCheapReadKeys, MaxCheapReadBytes);
+        return kind switch
+        {
+            CommandKind.Range => RangeFields.Read(request, out var range) is null && !IsPlainGet(range) && !cost.TryAdd(range),
+            CommandKind.Txn => TxnFields.Read(request, out var txn) is null && !cost.TryAdd(txn),
+            CommandKind.HashKV or CommandKind.Leases or CommandKind.LeaseKeys => true,
+            _ => false,
+        };
+    }
+
+    /// <summary>Every explicit revision counts as old, because the transaction's own writes create a newer one.</summary>
+    public static bool IsExpensiveWrite(TxnFields txn, KeyIndexRoot index)
+    {
+        if (IsAlwaysCheap(txn)) return false;
+        var cost = new RequestCost(index, KeyIndexRoot.Newest, MaxCheapWriteKeys, MaxCheapWriteBytes);
+        return !cost.TryAdd(txn) || cost._ranges > MaxCheapWriteRanges;
+    }
+
+    /// <summary>Whether a transaction must be refused. This check is itself expensive.</summary>
+    public static bool IsExcessive(TxnFields txn, KeyIndexRoot index, long revision)
+    {
+        var maxKeys = AllowedKeys + (MaxPasses * (long)index.Live);
+        var maxBytes = AllowedBytes + (MaxPasses * (index.Sizes.TotalBytes + index.Sizes.DiskBytes));
+        var cost = new RequestCost(index, txn.IsReadOnly ? revision : KeyIndexRoot.Newest, maxKeys, maxBytes) { ScansHistory = true };
+        return !cost.TryAdd(txn);
+    }
+
+    /// <summary>Whether the cost of a command depends on the content of the store.</summary>
+    public static bool NeedsEstimate(ReadOnlyMemory<byte> command) =>
+        Command.IsTxn(command) && Command.TryDecode(command, out _, out var request)
+        && TxnFields.Parse(request, TxnFields.OperationLimit, out var txn) && !IsAlwaysCheap(txn);
+
+    /// <summary>Whether a transaction is cheap regardless of the stored data, like a compare-and-swap.</summary>
+    private static bool IsAlwaysCheap(TxnFields txn)
+    {
+        foreach (ref readonly var compare in txn.Compares)
+            if (!compare.Interval.IsSingle)
+                return false;
+        return AreAlwaysCheap(txn.Success) && AreAlwaysCheap(txn.Failure);
+    }
+
+    private static bool AreAlwaysCheap(ReadOnlySpan<TxnOperation> operations)
+    {
+        var values = 0;
+        foreach (ref readonly var operation in operations)
+            if (!operation.IsOnOneKey || (operation.ReturnsKeys && ++values > MaxUncountedValues))
+                return false;
+        return true;
+    }
+
+    // The most common query needs no estimate, because the request limit also limits the size of a value.
+    private static bool IsPlainGet(in RangeFields range) => range.Interval.IsSingle && range.Revision <= 0;
+
+    // Each TryAdd method adds to the cost, and returns false once a limit is exceeded.
+    private bool TryAdd(TxnFields txn)
+    {
+        foreach (ref readonly var compare in txn.Compares)
+            if (!TryAdd(compare.Interval, limit: 0, compare.ReadsValues))
+                return false;
+        return TryAdd(txn.Success) && TryAdd(txn.Failure);
+    }
+
+    private bool TryAdd(ReadOnlySpan<TxnOperation> operations)
+    {
+        foreach (ref readonly var operation in operations)
+        {
+            var isWithinLimits = operation.Kind switch
+            {
+                TxnOperationKind.Txn => TryAdd(operation.Inner),
+                TxnOperationKind.Range => RangeFields.Read(operation.Request, out var range) is not null || TryAdd(range),
+                TxnOperationKind.Put => PutFields.Read(operation.Request, out var put) is not null || TryAdd(put),
+                TxnOperationKind.DeleteRange => DeleteRangeFields.Read(operation.Request, out var delete) is not null
+                    || TryAdd(delete.Interval, limit: 0, delete.WantsPrevious),
+                _ => true,
+            };
+            if (!isWithinLimits || --_keysLeft < 0) return false;
+        }
+
+        return true;
+    }
+
+    private bool TryAdd(in PutFields put)
+    {
+        _puts++;
+        _putBytes += put.Value.Length;
+        return !put.WantsPrevious || TryAdd(new(put.Key, default), limit: 0, readsValues: true);
+    }
+
+    private bool TryAdd(in RangeFields range)
+    {
+        var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
+
+        // The range may also visit the keys that the transaction has put.
+        if (!range.Interval.IsSingle) _keysLeft -= _puts;
+        if (readsValues) _bytesLeft -= _putBytes;
+
+        // A read of an old revision also visits deleted keys and newer versions, and cannot stop early.
+        if (range.Revision > 0 && range.Revision < _revision)
+            return ScansHistory && TryAdd(range.Interval, limit: 0, readsValues, range.Revision);
+        if (range.CountOnly && range.IsInKeyOrder) return true;
+        return TryAdd(range.Interval, range.IsInKeyOrder ? range.Limit : 0, readsValues);
+    }
+
+    private bool TryAdd(KeyInterval interval, long limit, bool readsValues, long revision = KeyIndexRoot.Newest)
+    {
+        if (!interval.IsSingle) _ranges++;
+        var scan = _index.Scan(interval, revision);
+        for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
+        {
+            _bytesLeft -= scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0);
+            if (--_keysLeft < 0 || _bytesLeft < 0) return false;
+        }
+
+        // Do not count the longest history scan. Otherwise, a single read of a long history could exceed the limit.
+        _keysLeft -= Math.Min(scan.SkippedVersions, _mostSkipped);
+        _mostSkipped = Math.Max(scan.SkippedVersions, _mostSkipped);
+        return _keysLeft >= 0 && _bytesLeft >= 0;
+    }
+
+    private static bool HasPut(ReadOnlySpan<TxnOperation> operations)
+    {
+        foreach (ref readonly var operation in operations)
+        {
+            if (operation.Kind == TxnOperationKind.Put) return true;
+            if (operation.Nested is { } nested && (HasPut(nested.Success) || HasPut(nested.Failure))) return true;
+        }
+
+        return false;
+    }
+}

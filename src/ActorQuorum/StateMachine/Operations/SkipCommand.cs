@@ -1,0 +1,28 @@
+using System.Buffers.Binary;
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>Encodes <see cref="CommandKind.SkipRevisions"/>: the target (8 bytes) and the fallback (8 bytes).</summary>
+internal static class SkipCommand
+{
+    private const int SizeBytes = 2 * sizeof(long);
+    private const long MaxNumber = 1L << 53;
+
+    public static ReadOnlyMemory<byte> Encode(NumberSkip skip)
+    {
+        var buffer = new byte[Command.PrefixBytes + SizeBytes];
+        BinaryPrimitives.WriteInt64LittleEndian(buffer.AsSpan(Command.PrefixBytes), skip.Target);
+        BinaryPrimitives.WriteInt64LittleEndian(buffer.AsSpan(Command.PrefixBytes + sizeof(long)), skip.Fallback);
+        return Command.AddPrefix(buffer, CommandKind.SkipRevisions, Caller.Process);
+    }
+
+    public static Refusal? Read(ReadOnlySpan<byte> request, out NumberSkip skip)
+    {
+        skip = request.Length == SizeBytes
+            ? new(BinaryPrimitives.ReadInt64LittleEndian(request), BinaryPrimitives.ReadInt64LittleEndian(request[sizeof(long)..]))
+            : default;
+        return skip is { Target: >= 0 and <= MaxNumber, Fallback: >= 2 and <= MaxNumber } ? null : Refusal.MalformedMessage;
+    }
+}

@@ -1,0 +1,39 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>The fields of one kind of message. They are read without copying the message.</summary>
+internal interface IWireFields
+{
+    /// <summary>Reads the current field. Returns false if it is unknown. Byte fields are slices of <paramref name="message"/>.</summary>
+    bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message);
+}
+
+internal static class WireFields
+{
+    /// <summary>Reads all known fields and skips the others. Returns false if the bytes are not a valid message.</summary>
+    public static bool TryRead<T>(ReadOnlyMemory<byte> message, ref T fields)
+        where T : struct, IWireFields
+    {
+        var reader = new WireReader(message.Span);
+        while (reader.Next())
+        {
+            if (!fields.TryReadField(ref reader, message))
+            {
+                reader.Skip();
+            }
+        }
+
+        return !reader.IsDamaged;
+    }
+
+    /// <summary>Reads the first two fields of RangeRequest and DeleteRangeRequest.</summary>
+    public static bool TryReadField(this ref KeyInterval interval, ref WireReader reader, ReadOnlyMemory<byte> message)
+    {
+        if (reader.Tag == (1 << 3 | (uint)WireType.Length)) interval.Start = reader.Bytes(message);
+        else if (reader.Tag == (2 << 3 | (uint)WireType.Length)) interval.RangeEnd = reader.Bytes(message);
+        else return false;
+        return true;
+    }
+}

@@ -1,0 +1,112 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.Server.Tests.Http;
+
+public sealed class MonitorPagesTests
+{
+    private static readonly JsonReply s_healthy = new(200, "application/json", """{"health":"true","reason":""}""");
+
+    private static JsonReply Unhealthy(string reason) => new(503, "application/json", $$"""{"health":"false","reason":"{{reason}}"}""");
+
+    [Fact]
+    public async Task A_node_with_a_quorum_is_healthy()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        (await client.GetAsync("/health")).ShouldBe(s_healthy);
+        rig.Node.LastConsistency.ShouldBe(Consistency.Linearizable);
+    }
+
+    [Fact]
+    [Trait("Row", "RN-3")]
+    public async Task A_node_without_a_leader_or_a_quorum_is_not_healthy()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        rig.Node.Leader = MemberId.None;
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RAFT NO LEADER"));
+        (await client.GetAsync("/health?serializable=true")).ShouldBe(s_healthy);
+
+        rig.Node.Leader = new MemberId(0xA1);
+        rig.Node.Failure = new QuorumException(QuorumError.TimedOut, "no majority answers");
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
+        (await client.GetAsync("/readyz")).Status.ShouldBe(503);
+    }
+
+    [Fact]
+    public async Task A_node_that_cannot_do_its_job_is_alive_but_not_ready()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        rig.Node.CanVote = false;
+        (await client.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: the cluster has not accepted");
+
+        (rig.Node.CanVote, rig.Node.Trouble) = (true, MemberTrouble.DiskHung);
+        (await client.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 does not complete its writes");
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("MEMBER DiskHung"));
+        (await client.PostAsync("/v3/maintenance/status", "{}")).Body.ShouldContain("Check that disk");
+        (await client.GetAsync("/livez")).Body.ShouldBe("ok\n");
+    }
+
+    [Fact]
+    public async Task A_node_that_does_not_answer_in_a_second_is_not_healthy()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        rig.Node.BlocksLinearizableQueries = true;
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
+        (await client.GetAsync("/livez")).Body.ShouldBe("ok\n");
+    }
+
+    [Fact]
+    public async Task An_alarm_makes_the_node_unhealthy_unless_it_is_excluded()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        (await client.PostAsync("/v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"161","alarm":"NOSPACE"}"""))
+            .Status.ShouldBe(200);
+        (await client.GetAsync("/health")).ShouldBe(Unhealthy("ALARM NOSPACE"));
+        (await client.GetAsync("/health?exclude=NOSPACE")).ShouldBe(s_healthy);
+        (await client.GetAsync("/readyz")).Body.ShouldBe("ok\n");
+    }
+
+    [Theory]
+    [InlineData(0xA1, false)]
+    [InlineData(0xB2, true)]
+    [InlineData(0, false)]
+    public async Task Only_a_node_with_damaged_data_is_unhealthy(ulong damaged, bool isHealthy)
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = damaged };
+        await rig.Node.ProposeAsync(Command.Encode(CommandKind.ClusterAlarm, alarm, Caller.Process));
+        (await client.GetAsync("/health")).ShouldBe(isHealthy ? s_healthy : Unhealthy("ALARM CORRUPT"));
+        (await client.GetAsync("/readyz")).Status.ShouldBe(isHealthy ? 200 : 503);
+    }
+
+    [Fact]
+    public async Task The_version_page_reports_the_etcd_API_version()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        (await client.GetAsync("/version"))
+            .ShouldBe(new JsonReply(200, "application/json", """{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}"""));
+    }
+
+    [Theory]
+    [InlineData("POST")]
+    [InlineData("PUT")]
+    [InlineData("DELETE")]
+    public async Task Pages_only_support_GET(string verb)
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new JsonClient(rig.Server.Address);
+        foreach (var path in new[] { "/health", "/version" })
+        {
+            (await client.SendAsync(new HttpMethod(verb), path, null)).ShouldBe(
+                new JsonReply(405, "text/plain; charset=utf-8", "Method Not Allowed\n", "GET"));
+        }
+    }
+}
