@@ -1,11 +1,11 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Metrics;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
+using MetricReader = ActorQuorum.Platform.Metrics.MetricReader;
 
 namespace ActorQuorum.Server.Metrics;
 

@@ -126,7 +126,7 @@ public sealed class ClientErrorTests
         hung.Node.BlockedCount.ShouldBeLessThanOrEqualTo(1);
     }
 
-    private static Task PutAsync(Endpoint endpoint) => endpoint.CallAsync(
+    private static Task<ByteString> PutAsync(Endpoint endpoint) => endpoint.CallAsync(
         static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Put"), null, options, ByteString.Empty),
         Eventually.Deadline);
 

@@ -40,7 +40,7 @@ internal sealed class NetworkEndpoint(
         var actor = PeerRouting.ActorFor(message) switch
         {
             PeerRouting.Election => actors.Election,
-            PeerRouting.Snapshots => actors.Snapshots,
+            PeerRouting.Snapshots => actors.Upkeep,
             _ => actors.Node,
         };
         actor.Tell(PeerRouting.ToActorMessage(from, message));
