@@ -14,21 +14,20 @@ internal sealed class VotingInstruments : IDisposable
     {
         _meter = RaftInstruments.CreateMeter(RaftInstruments.MeterName, scope, view.Status.Name);
         Gauge(
-            "actorquorum.voting.master", "{node}", "1 while this node is the master.",
+            "actorquorum.voting.master", "{node}", "1 while this node is the master. The sum over all nodes should be 1.",
             () => view.Status.Role == VotingRole.Master ? 1 : 0);
         Gauge("actorquorum.voting.epoch", "{epoch}", "The epoch that this node accepted last.", () => view.Status.Epoch);
         Gauge("actorquorum.voting.connected", "{node}", "Other nodes that this node is connected with.", () => view.Status.Connected.Count);
         Gauge(
             "actorquorum.voting.lost", "{node}", "Nodes that disappeared without notice and have not returned.",
             () => view.Status.Lost.Count);
-        Counter("actorquorum.voting.changes", "{change}", "Changes of this node's role or its master.", () => view.Changes);
-        Counter("actorquorum.discovery.announcements", "{datagram}", "Datagrams in which this node announced itself.", () => tally.Sent);
-        Counter(
-            "actorquorum.discovery.dropped", "{datagram}", "Announcements that were dropped because too many were waiting.",
-            () => tally.Dropped);
+        Counter("actorquorum.voting.changes", "{change}", "Changes of this node's role, master or epoch.", () => view.Changes);
+        Counter("actorquorum.discovery.announcements", "{datagram}", "Broadcasts in which this node announced itself.", () => tally.Sent);
+        Counter("actorquorum.discovery.dropped", "{datagram}", "Broadcasts that this node could not handle in time.", () => tally.Dropped);
         _meter.CreateObservableCounter(
             "actorquorum.discovery.datagrams", () => MeasureDatagrams(tally), "{datagram}",
-            "Datagrams received on the broadcast port, by result.");
+            "Broadcasts received: taken, own, other-cluster, other-version, too-large, malformed, "
+            + "or unreachable (the sender listens only on its own machine). Tags: verdict.");
     }
 
     public void Dispose() => _meter.Dispose();

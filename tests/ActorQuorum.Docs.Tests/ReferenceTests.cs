@@ -1,6 +1,6 @@
 namespace ActorQuorum.Docs.Tests;
 
-/// <summary>The lists of commands and settings are generated from the code. Each stands between two comments in its page.</summary>
+/// <summary>The lists of commands, settings and metrics are generated from the code, between two comments in each page.</summary>
 public sealed class ReferenceTests
 {
     private const string RewriteVariable = "ACTORQUORUM_REWRITE_REFERENCE";
@@ -12,6 +12,9 @@ public sealed class ReferenceTests
 
     [Fact]
     public void The_list_of_settings_is_up_to_date() => Check("docs/reference/configuration.md", SettingReference.Write());
+
+    [Fact]
+    public void The_list_of_metrics_is_up_to_date() => Check("docs/reference/metrics.md", MetricReference.Write());
 
     private static void Check(string name, IEnumerable<string> lines)
     {

@@ -14,16 +14,16 @@ internal static class EtcdSeries
         new("etcd_server_proposals_applied", "actorquorum.applied.index") { Kind = MetricKind.Counter },
         new("etcd_server_proposals_pending", "actorquorum.commands.pending"),
         new("etcd_server_proposals_failed", "actorquorum.commands.failed"),
-        new("etcd_server_quota_backend", "actorquorum.store.capacity"),
-        new("etcd_mvcc_db_total_size_in", "actorquorum.store.size"),
-        new("etcd_mvcc_db_total_size_in_use_in", "actorquorum.store.size"),
+        new("etcd_server_quota_backend", "actorquorum.store.capacity", "So etcd's alert for low space covers both quotas."),
+        new("etcd_mvcc_db_total_size_in", "actorquorum.store.size", "Unused space in files does not count."),
+        new("etcd_mvcc_db_total_size_in_use_in", "actorquorum.store.size", "The store needs no defragmentation."),
         new("etcd_disk_wal_fsync_duration", "actorquorum.log.fsync.duration"),
         new("etcd_network_client_grpc_received", "actorquorum.server.received"),
         new("etcd_network_client_grpc_sent", "actorquorum.server.sent"),
         new("etcd_network_peer_received", "actorquorum.peer.received") { PeerLabel = "From" },
         new("etcd_network_peer_sent", "actorquorum.peer.sent") { PeerLabel = "To" },
         new("etcd_network_peer_sent_failures", "actorquorum.peer.send.failures") { PeerLabel = "To" },
-        new("etcd_network_peer_round_trip_time", "actorquorum.peer.round_trip.duration") { PeerLabel = "To" },
+        new("etcd_network_peer_round_trip_time", "actorquorum.peer.round_trip.duration", "Only a leader measures it.") { PeerLabel = "To" },
     ];
 
     public static IEnumerable<MetricFamilySnapshot> Derive(
@@ -33,6 +33,7 @@ internal static class EtcdSeries
         select family with
         {
             Name = alias.Name,
+            Description = $"Repeats {alias.Source}. {alias.Note}".TrimEnd() + (alias.PeerLabel is null ? "" : $" Tags: {alias.PeerLabel}."),
             Kind = alias.Kind ?? family.Kind,
             Series = alias.PeerLabel is { } label ? [.. LabelWithIds(family.Series, label, members)] : family.Series,
         };
@@ -46,7 +47,8 @@ internal static class EtcdSeries
 
     /// <param name="Name">etcd's name, without the unit and <c>_total</c>, which <see cref="PrometheusText"/> adds.</param>
     /// <param name="Source">The instrument that has the values.</param>
-    private sealed record Alias(string Name, string Source)
+    /// <param name="Note">A sentence for the description.</param>
+    private sealed record Alias(string Name, string Source, string Note = "")
     {
         public MetricKind? Kind { get; init; }
 

@@ -6,6 +6,8 @@ namespace ActorQuorum.Server.Metrics;
 /// <summary>Derives etcd's <c>grpc_server_*</c> series from the server's metrics. As in etcd, they include the JSON gateway.</summary>
 internal static class GrpcSeries
 {
+    private const string MethodTags = "grpc_method, grpc_service, grpc_type";
+
     // Reported before their first call, because etcd's dashboard shows nothing for a series that is missing.
     private static readonly MethodName[] s_dashboardMethods =
     [
@@ -24,15 +26,16 @@ internal static class GrpcSeries
         var ended = GroupByMethod(families, ServerInstruments.RequestsName);
         var durations = GroupByMethod(families, ServerInstruments.DurationsName);
         yield return MetricFamilySnapshot.Counter(
-            "grpc_server_started", "Client calls that have started.",
+            "grpc_server_started", $"Calls that have started, over gRPC or JSON. Tags: {MethodTags}.",
             methods.Select(method => MetricSeriesSnapshot.Of(started[method].Sum(tally => tally.Started), method.Tags)));
 
         // Every code starts at zero, because rate() misses the first increase of a series that did not exist before.
         yield return MetricFamilySnapshot.Counter(
-            "grpc_server_handled", "Client calls that have ended, by status code.",
+            "grpc_server_handled", $"Calls that have ended. The other started calls and streams are open. Tags: grpc_code, {MethodTags}.",
             methods.SelectMany(method => Enum.GetValues<StatusCode>().Select(code => CountEnded(method, code, ended[method.Path]))));
         yield return new(
-            "grpc_server_handling", "s", "Duration of unary client calls.", MetricKind.Histogram, DurationBuckets.Seconds,
+            "grpc_server_handling", "s", $"Duration of calls, except streams, Lock and Campaign, which wait. Tags: {MethodTags}.",
+            MetricKind.Histogram, DurationBuckets.Seconds,
             [.. from method in methods
                 where !method.Waits
                 from series in durations[method.Path]

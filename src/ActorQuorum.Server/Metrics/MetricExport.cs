@@ -1,6 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using OpenTelemetry;
 using OpenTelemetry.Exporter;
 using OpenTelemetry.Metrics;
@@ -23,7 +24,7 @@ internal sealed class MetricExport : IDisposable
             Derive = families =>
             [
                 .. EtcdSeries.Derive(families, node.Status.Members), .. GrpcSeries.Derive(families, Instruments.Methods),
-                .. ProcessSeries.Measure(),
+                .. ProcessSeries.Measure(DescriptorAccount.Process),
             ],
         };
         _export = options.Otlp is { } otlp ? new OtlpExport(node, name, otlp) : null;

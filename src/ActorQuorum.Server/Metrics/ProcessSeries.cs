@@ -10,16 +10,16 @@ internal static class ProcessSeries
     // Read once, because Linux derives the start time from the current time, so that it would vary and look like a restart.
     private static readonly Lazy<double> s_startSeconds = new(ReadStartSeconds);
 
-    public static IEnumerable<MetricFamilySnapshot> Measure()
+    public static IEnumerable<MetricFamilySnapshot> Measure(DescriptorAccount descriptors)
     {
         yield return MetricFamilySnapshot.Counter(
-            "process_cpu_seconds", "Processor time used, in user and kernel mode.",
+            "process_cpu_seconds", "Processor time of the whole process, in user and kernel mode.",
             [MetricSeriesSnapshot.Of(Environment.CpuUsage.TotalTime.TotalSeconds)]);
-        yield return Gauge("process_resident_memory_bytes", "Physical memory in use.", Environment.WorkingSet);
+        yield return Gauge("process_resident_memory_bytes", "Physical memory of the process.", Environment.WorkingSet);
         yield return Gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", s_startSeconds.Value);
-        if (DescriptorAccount.Process is not { IsLimited: true } descriptors) yield break;
-        yield return Gauge("process_open_fds", "Open file descriptors.", descriptors.Count());
-        yield return Gauge("process_max_fds", "The limit for open file descriptors.", descriptors.Limit);
+        if (!descriptors.IsLimited) yield break;
+        yield return Gauge("process_open_fds", "Open file descriptors, on Linux.", descriptors.Count());
+        yield return Gauge("process_max_fds", "The limit for open file descriptors, on Linux.", descriptors.Limit);
     }
 
     private static MetricFamilySnapshot Gauge(string name, string description, double value) =>

@@ -34,19 +34,21 @@ internal sealed class ServerInstruments : IDisposable
     public ServerInstruments(object scope, string node, MemoryBudget budget)
     {
         _meter = RaftInstruments.CreateMeter(MeterName, scope, node);
-        _requests = _meter.CreateCounter<long>(RequestsName, "{request}", "Client calls, by API, method and outcome.");
+        _requests = _meter.CreateCounter<long>(
+            RequestsName, "{request}",
+            "Client calls, by API (grpc or json), gRPC method (unknown if it does not exist) and result. Tags: api, method, code.");
         _durations = _meter.CreateHistogram(
-            DurationsName, "s", "From when a call's headers were read until its answer was ready.", tags: null,
+            DurationsName, "s", "From reading a call's headers until its response is ready. Not for streams. Tags: method.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
         _meter.CreateObservableGauge(
             "actorquorum.server.request.memory", () => budget.TakenBytes, "By",
-            "Memory used by client requests and unread responses.");
+            "Memory used by client requests and unread responses. At most limits.client-memory.");
         _meter.CreateObservableCounter(
             "actorquorum.server.received", () => _methods.Sum(method => method.ReceivedBytes), "By",
-            "Size of the protobuf messages received from clients.");
+            "Size of the messages from clients. JSON counts with its size as protobuf.");
         _meter.CreateObservableCounter(
             "actorquorum.server.sent", () => _methods.Sum(method => method.SentBytes), "By",
-            "Size of the protobuf messages sent to clients.");
+            "Size of the messages to clients. JSON counts with its size as protobuf.");
     }
 
     /// <summary>The methods that clients have called. A method appears once for each API.</summary>

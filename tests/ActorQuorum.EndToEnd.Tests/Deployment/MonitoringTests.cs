@@ -2,7 +2,6 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
-using ActorQuorum.Tests.Common;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Deployment;
@@ -49,20 +48,17 @@ public sealed partial class MonitoringTests(ThreeNodes nodes) : IClassFixture<Th
     }
 
     [Fact]
-    public async Task A_leader_has_every_series_of_the_alerts_the_dashboard_and_the_reference()
+    public async Task A_leader_has_every_series_of_the_alerts_the_dashboard_and_etcd()
     {
         var page = await ReadBusyLeaderAsync();
         var series = page.Samples.Select(line => line.Split('{', ' ')[0]).ToHashSet();
         var queries = DashboardQueries.Concat(Alerts.Select(alert => alert.Text("expr")));
         var used = queries.SelectMany(query => SeriesName().Matches(query)).Select(match => match.Value).ToHashSet();
-        var documented = File.ReadLines(Path.Combine(Repository.Root, "docs", "reference", "metrics.md"))
-            .SkipWhile(line => line != "## Series with etcd's names").Where(line => line.StartsWith("| `", StringComparison.Ordinal))
-            .Select(line => line.Split('`')[1]).ToList();
 
         used.ShouldNotBeEmpty();
         used.Except(series).ShouldBeEmpty();
-        page.Families.Where(name => !name.StartsWith("actorquorum_", StringComparison.Ordinal)).ShouldBe(documented, ignoreOrder: true);
-        documented.ShouldAllBe(name => series.Contains(name) || series.Contains(name + "_bucket"));
+        page.Families.Where(name => !name.StartsWith("actorquorum_", StringComparison.Ordinal))
+            .ShouldAllBe(name => series.Contains(name) || series.Contains(name + "_bucket"));
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform.Metrics;
-using ActorQuorum.Tests.Node.Instances;
 
 namespace ActorQuorum.Voting.Tests.Nodes;
 
@@ -184,13 +183,6 @@ public sealed class VotingNodeTests : IAsyncLifetime
         GetMetric(a, "actorquorum.voting.connected").ShouldBe(1);
         GetMetric(a, "actorquorum.discovery.announcements").ShouldBeGreaterThan(0);
         GetMetric(a, "actorquorum.discovery.datagrams", "too-large").ShouldBe(0);
-    }
-
-    [Fact]
-    public async Task The_documentation_lists_exactly_the_existing_instruments()
-    {
-        using var reader = new MetricReader(await _network.StartAsync("A"));
-        DocumentedInstruments.FromSection("## A node of the constant election").ShouldBe(DocumentedInstruments.FromReader(reader));
     }
 
     [Fact]

@@ -11,6 +11,7 @@ namespace ActorQuorum.Node.Instances;
 /// <summary>
 /// Publishes a node's counters through System.Diagnostics.Metrics (docs/reference/metrics.md). All instruments except the
 /// histograms are observable. The meter's scope is the node, which distinguishes nodes in the same process.
+/// The page is generated from the descriptions, which end with "Tags: a, b." if the measurements have tags.
 /// </summary>
 internal sealed class RaftInstruments : IDisposable
 {
@@ -53,7 +54,7 @@ internal sealed class RaftInstruments : IDisposable
             () => _actors().Replica.Options.Election.Priority);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
-        Gauges("actorquorum.problem", "{problem}", "1 while this node has a problem of this kind.", () => MeasureProblems(View.Problems));
+        Gauges("actorquorum.problem", "{problem}", "1 while this node has this problem. Tags: kind.", () => MeasureProblems(View.Problems));
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
             () => tally.Commits);
@@ -64,16 +65,17 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.apply.lag.entries", "{entry}", "Entries that are committed, but not applied yet.", () => Lag(View));
         Gauge("actorquorum.revision", "{revision}", "The revision of the key-value store.", () => View.State.View.Revision);
         Gauge(
-            "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read.",
+            "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read, or 0 before the first compaction.",
             () => Math.Max(0, View.State.View.Compacted));
-        tally.LoopDelaySeconds.Instrument = Durations("actorquorum.loop.delay", "How late the event loop handles a tick of the clock.");
-        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Pauses of the process for garbage collection.");
+        tally.LoopDelaySeconds.Instrument =
+            Durations("actorquorum.loop.delay", "How late this node handles each tick of its clock. Heartbeats are delayed as much.");
+        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pauses between two ticks.");
     }
 
     private void AddRequestInstruments(ActorTally tally)
     {
         Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => tally.Proposals);
-        Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients.", () =>
+        Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients. Tags: consistency.", () =>
         [
             new(tally.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
             new(tally.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
@@ -85,16 +87,19 @@ internal sealed class RaftInstruments : IDisposable
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
             () => tally.ReceivedForwarded);
-        Counters("actorquorum.requests.failed", "{request}", "Requests that failed, by error.", () => MeasureFailures(tally));
+        Counters("actorquorum.requests.failed", "{request}", "Failed requests, by QuorumError. Tags: error.", () => MeasureFailures(tally));
         Gauge("actorquorum.requests.pending", "{request}", "Requests without an answer yet.", () => _actors().Pending.Count);
-        Gauge("actorquorum.requests.waiting", "{request}", "Requests waiting for a leader.", () => _actors().Pending.WaitingCount);
         Gauge(
-            "actorquorum.commands.pending", "{command}", "Commands from this node's clients without an answer yet.",
+            "actorquorum.requests.waiting", "{request}", "Pending requests that wait for a leader.", () => _actors().Pending.WaitingCount);
+        Gauge(
+            "actorquorum.commands.pending", "{command}", "Writes and membership changes in progress for this node's clients.",
             () => _actors().Pending.CommandCount);
         Counter(
-            "actorquorum.commands.failed", "{command}", "Commands from this node's clients that the node gave up on.",
+            "actorquorum.commands.failed", "{command}",
+            "Commands of this node's clients that it gave up on, for example without a leader. Canceled calls do not count.",
             () => _actors().Pending.FailedCommandCount);
-        Gauges("actorquorum.mailbox.messages", "{message}", "Messages waiting for an actor.", () => MeasureMailboxes(_actors()));
+        Gauges(
+            "actorquorum.mailbox.messages", "{message}", "Messages queued for an actor. Tags: actor.", () => MeasureMailboxes(_actors()));
         tally.ProposalSeconds.Instrument =
             Durations("actorquorum.proposal.duration", "From accepting a command as the leader until it is applied.");
     }
@@ -103,29 +108,33 @@ internal sealed class RaftInstruments : IDisposable
     {
         Gauge("actorquorum.log.size", "By", "Size of the log.", () => View.LogSizeBytes);
         Gauge(
-            "actorquorum.state.size", "By", "Approximate memory of the key-value store, including old versions.",
+            "actorquorum.state.size", "By",
+            "Approximate memory of the key-value store, including old versions. Values on the disk do not count.",
             () => View.State.SizeBytes);
-        Gauge("actorquorum.state.quota", "By", "Memory of the key-value store at which puts are refused.", () => View.State.QuotaBytes);
-        Gauge("actorquorum.memory.used", "By", "Memory of all stores and clients in this process.", () => HeapAccount.Process.UsedBytes);
-        Gauge("actorquorum.memory.limit", "By", "Memory that they can use together.", () => HeapAccount.Process.LimitBytes);
-        Gauge("actorquorum.store.size", "By", "Size of the whole store: its memory and its values on disk.", () => View.State.StoreBytes);
+        Gauge("actorquorum.state.quota", "By", "storage.quota: the state.size at which puts are refused.", () => View.State.QuotaBytes);
         Gauge(
-            "actorquorum.store.capacity", "By", "Size at which the store reaches a quota if it keeps its mix of keys and values.",
+            "actorquorum.memory.used", "By", "Memory counted for all stores, clients and connections in this process.",
+            () => HeapAccount.Process.UsedBytes);
+        Gauge("actorquorum.memory.limit", "By", "The limit for memory.used: 75% of the heap.", () => HeapAccount.Process.LimitBytes);
+        Gauge("actorquorum.store.size", "By", "Size of the whole store: state.size plus values on disk.", () => View.State.StoreBytes);
+        Gauge(
+            "actorquorum.store.capacity", "By",
+            "The store.size at which the first quota is reached, if the mix of keys and values stays. It ignores the free disk space.",
             () => GetCapacity(View.State));
         Gauge(
-            "actorquorum.disk.quota", "By", "Size of the whole store at which puts are refused, or 0 if the disk is the limit.",
+            "actorquorum.disk.quota", "By", "storage.disk-quota: the store.size at which puts are refused, or 0 if the disk is the limit.",
             () => View.Status.DiskQuotaBytes ?? 0);
         Gauge(
-            "actorquorum.disk.limit", "By", "Disk space that the store may use, by the smallest disk of the cluster, or 0 without one.",
+            "actorquorum.disk.limit", "By", "The disk.needed at which puts are refused, by the smallest known disk, or 0 without one.",
             () => _actors().Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
-        Gauge("actorquorum.disk.needed", "By", "Disk space that the store counts for.", () => View.State.FootprintBytes);
-        Gauge("actorquorum.descriptors.used", "{descriptor}", "Open file descriptors.", () => _actors().Replica.Descriptors.Count());
+        Gauge("actorquorum.disk.needed", "By", "Disk space needed: store.size plus state.size.", () => View.State.FootprintBytes);
+        Gauge("actorquorum.descriptors.used", "{descriptor}", "Open descriptors, on Linux.", () => _actors().Replica.Descriptors.Count());
         Gauge(
             "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
             () => _actors().Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
-        Gauge("actorquorum.values.size", "By", "Size of the value files, including unused space.", () => View.ValueFilesBytes);
+        Gauge("actorquorum.values.size", "By", "Size of the value files, including unreclaimed space.", () => View.ValueFilesBytes);
         Counter(
-            "actorquorum.values.damaged", "{value}", "Times that a value on the disk was found damaged.",
+            "actorquorum.values.damaged", "{value}", "Times that a value was found damaged. An unhealed value counts repeatedly.",
             () => View.Values?.Damaged.Totals.Found ?? 0);
         Counter(
             "actorquorum.values.healed", "{value}", "Damaged values that were replaced by an intact copy.",
@@ -133,7 +142,7 @@ internal sealed class RaftInstruments : IDisposable
         Gauge(
             "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.",
             () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
-        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of each flush of the log.");
+        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of a log flush. No write can be faster.");
         tally.BatchEntries = _meter.CreateHistogram(
             "actorquorum.log.batch.entries", "{entry}", "Entries written with one flush.", tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
@@ -141,29 +150,32 @@ internal sealed class RaftInstruments : IDisposable
 
     private void AddPeerInstruments(ActorTally tally)
     {
-        Counters("actorquorum.peer.messages.sent", "{message}", "Messages sent to a member.", () => MeasurePeers(tally, peer => peer.Sent));
         Counters(
-            "actorquorum.peer.messages.dropped", "{message}", "Messages to a member that were not sent.",
+            "actorquorum.peer.messages.sent", "{message}", "Messages sent to a member. Tags: peer.",
+            () => MeasurePeers(tally, peer => peer.Sent));
+        Counters(
+            "actorquorum.peer.messages.dropped", "{message}",
+            "Messages to a member that were not sent, for example because they exceed limits.frame-size. Tags: peer.",
             () => MeasurePeers(tally, peer => peer.Dropped));
         Counters(
-            "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member.",
+            "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member. Tags: peer.",
             () => MeasurePeers(tally, peer => peer.ConnectionsLost));
         Gauges(
-            "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member.",
+            "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member. Tags: peer.",
             () => MeasurePeers(tally, peer => _actors().Replica.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
         Gauges(
-            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member.",
+            "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member. Tags: peer.",
             () => MeasurePeers(tally, peer => _actors().Replica.Peers.MeasureQueue(peer.Id).Messages));
         Counters(
-            "actorquorum.peer.sent", "By", "Size of the messages sent to a member.",
+            "actorquorum.peer.sent", "By", "Size of the messages sent to a member, without Akka.Remote's envelope and TLS. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.SentBytes));
         Counters(
-            "actorquorum.peer.received", "By", "Size of the messages received from a member.",
+            "actorquorum.peer.received", "By", "Size of the messages from a member, without Akka.Remote's envelope and TLS. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.ReceivedBytes));
         Counters(
-            "actorquorum.peer.send.failures", "{message}", "Messages to a member that found no connection, or were too large.",
+            "actorquorum.peer.send.failures", "{message}", "Messages to a member that found no connection, or were too large. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.SendFailures));
-        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a heartbeat of the leader to the answer.");
+        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a leader's heartbeat to the answer. Tags: peer.");
     }
 
     private static long GetCapacity(PublishedState state) => Math.Min(

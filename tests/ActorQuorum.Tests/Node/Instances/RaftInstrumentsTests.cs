@@ -64,6 +64,8 @@ public sealed class RaftInstrumentsTests : IAsyncLifetime
         Series(leader, "actorquorum.log.batch.entries").Single().Sum.ShouldBeGreaterThanOrEqualTo(11);
         Series(leader, "actorquorum.peer.connected").Select(series => series.Value).ShouldBe([1, 1]);
         await UntilAsync(() => Series(leader, "actorquorum.peer.round_trip.duration").Count(series => series.Count > 0) == 2);
+        foreach (var family in _readers[leader].Collect())
+            foreach (var tag in family.Series.SelectMany(series => series.Tags)) family.Description.ShouldEndWith($" Tags: {tag.Key}.");
 
         Value(follower, "actorquorum.proposals").ShouldBe(0);
         Value(follower, "actorquorum.requests.forwarded").ShouldBe(11);
@@ -79,14 +81,6 @@ public sealed class RaftInstrumentsTests : IAsyncLifetime
         await UntilAsync(() => Value(follower, "actorquorum.applies") >= 11);
         await UntilAsync(() => Value(follower, "actorquorum.apply.lag.entries") == 0);
         await UntilAsync(() => Value(follower, "actorquorum.revision") == 11);
-    }
-
-    [Fact]
-    public async Task The_documentation_lists_exactly_the_existing_instruments()
-    {
-        await FollowerAsync();
-        await _nodes[0].ProposeAsync(Put("k"));
-        DocumentedInstruments.FromSection("## The node").ShouldBe(DocumentedInstruments.FromReader(_readers[0]));
     }
 
     [Fact]
