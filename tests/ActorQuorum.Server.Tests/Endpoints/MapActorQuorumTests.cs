@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Text.Json;
 using ActorQuorum.Configuration;
@@ -10,6 +9,7 @@ using Grpc.Health.V1;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Tests.Endpoints;
@@ -120,15 +120,13 @@ public sealed class MapActorQuorumTests
     [Fact]
     public async Task An_open_watch_does_not_delay_shutdown()
     {
-        await using var program = await WebProgram.StartAsync();
+        await using var program = await WebProgram.StartAsync(
+            services: services => services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromHours(1)));
         await using var watch = await program.Grpc.OpenAsync(
             ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k") } });
         await watch.ReadExactlyAsync(new byte[5]).AsTask().InTime();
-        var clock = Stopwatch.StartNew();
-        await program.StopAsync().InTime();
 
-        // Kestrel would wait for 30 seconds.
-        clock.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(20));
+        await Should.NotThrowAsync(() => program.StopAsync().InTime());
     }
 
     [Fact]
