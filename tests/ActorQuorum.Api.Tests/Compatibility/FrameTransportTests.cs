@@ -18,11 +18,11 @@ public sealed class FrameTransportTests : IAsyncLifetime
         var network = new UnreliableNetwork();
         await StartClusterAsync(network);
         var follower = _nodes.First(node => !node.IsLeader);
-        await PutAsync(follower, "first");
+        await follower.Store.PutAsync("first", "");
         var revision = await follower.Store.PutAsync("key", "value");
 
         foreach (var (to, frame) in network.Sent.ToArray()) await network.Receivers[to].ReceiveAsync(frame);
-        await PutAsync(follower, "last");
+        await follower.Store.PutAsync("last", "");
 
         var entry = (await follower.Store.GetAsync("key")).ShouldNotBeNull();
         (entry.Version, entry.ModRevision).ShouldBe((1, revision));
@@ -33,16 +33,20 @@ public sealed class FrameTransportTests : IAsyncLifetime
     {
         var network = new UnreliableNetwork(lostPerHundred: 5);
         var leader = await StartClusterAsync(network);
-        await PutAsync(leader, "before");
+        await leader.Store.PutAsync("before", "");
 
         await leader.StopAsync();
-        var survivors = _nodes.Where(node => node != leader).ToArray();
-        await PutAsync(survivors[0], "after");
+        _nodes.Remove(leader);
+
+        // Write on the leader, because a follower's request fails with OutcomeUnknown if its frame is lost.
+        var successor = await WaitForLeaderAsync();
+        await successor.Store.PutAsync("after", "");
+        var follower = _nodes.Single(node => node != successor);
 
         network.Running.ShouldBe(2);
         await Eventually.ShouldBeAsync(
-            async () => await survivors[1].Store.GetAsync("after", Consistency.Serializable) is not null, "the write is replicated");
-        (await survivors[1].Store.GetAsync("before", Consistency.Serializable)).ShouldNotBeNull();
+            async () => await follower.Store.GetAsync("after", Consistency.Serializable) is not null, "the write is replicated");
+        (await follower.Store.GetAsync("before", Consistency.Serializable)).ShouldNotBeNull();
     }
 
     [Fact]
@@ -50,7 +54,7 @@ public sealed class FrameTransportTests : IAsyncLifetime
     {
         var network = new UnreliableNetwork();
         var first = await StartAsync(network, OldOptions.InMemory(_members[..1]));
-        await PutAsync(first, "key");
+        await first.Store.PutAsync("key", "");
         var members = await first.AttachLearnersAsync([new NewMember("n2", _members[1].Peer)]);
         var options = OldOptions.InMemory(_members[..2], "n2");
 
@@ -80,16 +84,18 @@ public sealed class FrameTransportTests : IAsyncLifetime
         foreach (var receiver in network.Receivers.Values)
             for (var length = 0; length <= frame.Length; length++) await receiver.ReceiveAsync(frame[..length]);
 
-        await PutAsync(leader, "key");
+        await leader.Store.PutAsync("key", "");
         _nodes.ShouldAllBe(node => !node.Completion.IsCompleted);
     }
-
-    private static Task PutAsync(QuorumNode node, string key) => Eventually.ShouldBeAsync(
-        async () => await Record.ExceptionAsync(() => node.Store.PutAsync(key, "")) is null, $"{key} is written");
 
     private async Task<QuorumNode> StartClusterAsync(UnreliableNetwork network)
     {
         foreach (var member in _members) await StartAsync(network, OldOptions.InMemory(_members, member.Name));
+        return await WaitForLeaderAsync();
+    }
+
+    private async Task<QuorumNode> WaitForLeaderAsync()
+    {
         QuorumNode? leader = null;
         await Eventually.ShouldBeAsync(
             () => (leader = _nodes.Find(node => node.IsLeader)) is not null && _nodes.All(node => node.Status.CanVote), "a node leads");
@@ -98,7 +104,10 @@ public sealed class FrameTransportTests : IAsyncLifetime
 
     private async Task<QuorumNode> StartAsync(UnreliableNetwork network, NodeOptions options)
     {
-        var steady = options with { Election = new() { Timeout = TimeSpan.FromSeconds(3) } };
+        var steady = options with
+        {
+            Election = new() { Timeout = TimeSpan.FromSeconds(3) }, Limits = new() { RequestTimeout = Eventually.Deadline },
+        };
         _nodes.Add(await QuorumNode.StartAsync(steady, quorum => quorum.UseTransport(network.Join)));
         return _nodes[^1];
     }
