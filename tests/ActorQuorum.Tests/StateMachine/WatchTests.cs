@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using System.Buffers;
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
@@ -128,21 +128,15 @@ public sealed class WatchTests
     public void A_change_costs_the_same_with_many_watched_prefixes()
     {
         var woken = 0;
-        for (var i = 0; i < 20_000; i++)
-            _store.Watches.Open(new(new(Latin($"{i:D6}/"), Latin($"{i:D6}0"))), 0, () => woken++).TryWait().ShouldBeTrue();
+        ObservedBytes[] prefixes = [.. Enumerable.Range(0, 1000).Select(i => new ObservedBytes(Latin($"{i:D6}/")))];
+        for (var i = 0; i < prefixes.Length; i++)
+            _store.Watches.Open(new(new(prefixes[i].Memory, Latin($"{i:D6}0"))), 0, () => woken++).TryWait().ShouldBeTrue();
+        foreach (var prefix in prefixes) prefix.WasRead = false;
 
-        // Take the best of three, because the machine can stall during a measurement.
-        Enumerable.Range(0, 3).Min(_ => Measure()).ShouldBeLessThan(TimeSpan.FromSeconds(3), "comparing every prefix takes far longer");
+        Apply(Do(Put("000007/a")));
+
         woken.ShouldBe(1);
-
-        TimeSpan Measure()
-        {
-            for (var i = 0; i < 20_000; i++) _store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put("000007/a"))));
-            _store.Announce();
-            var clock = Stopwatch.StartNew();
-            RunScheduled();
-            return clock.Elapsed;
-        }
+        prefixes.Count(prefix => prefix.WasRead).ShouldBeInRange(1, 10, "only prefixes with the same hash code are compared");
     }
 
     [Fact]
@@ -233,6 +227,25 @@ public sealed class WatchTests
     private void RunScheduled()
     {
         while (_scheduled.TryDequeue(out var action)) action();
+    }
+
+    private sealed class ObservedBytes(byte[] bytes) : MemoryManager<byte>
+    {
+        public bool WasRead { get; set; }
+
+        public override Span<byte> GetSpan()
+        {
+            WasRead = true;
+            return bytes;
+        }
+
+        public override MemoryHandle Pin(int elementIndex = 0) => throw new NotSupportedException();
+
+        public override void Unpin() => throw new NotSupportedException();
+
+        protected override void Dispose(bool disposing)
+        {
+        }
     }
 
     /// <summary>
