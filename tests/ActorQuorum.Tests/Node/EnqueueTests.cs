@@ -26,10 +26,10 @@ public sealed class EnqueueTests
     [Fact]
     public async Task An_unknown_processor_gives_the_same_error_on_every_member()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender);
-        var (leader, errors) = await CollectErrorsAsync(cluster, "unheard-of");
+        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender, electionTimeout: Leadership.SteadyTimeout);
+        var leader = (await cluster.LeaderAsync()).Status.Self.Name;
 
-        var (error, message) = errors.Distinct().ShouldHaveSingleItem();
+        var (error, message) = await GetCommonErrorAsync(cluster, "unheard-of");
         (error, message).ShouldBe((
             QuorumError.UnknownProcessor,
             $"the leader {leader} has no processor 'unheard-of': add it on every member before you send commands to it"));
@@ -82,9 +82,7 @@ public sealed class EnqueueTests
         var old = await cluster.StartAsync(name);
         (await old.Store.PutAsync("it", "is there").InTime()).ShouldBeGreaterThan(1);
 
-        var (_, errors) = await CollectErrorsAsync(cluster, "append", except: name);
-
-        var (error, message) = errors.Distinct().ShouldHaveSingleItem();
+        var (error, message) = await GetCommonErrorAsync(cluster, "append");
         (error, message).ShouldBe(
             (QuorumError.UnknownProcessor, $"{name} runs a build without processor 'append': roll the build out there first"));
         (await old.Store.PutAsync("all", "go on").InTime()).ShouldBeGreaterThan(1);
@@ -187,29 +185,12 @@ public sealed class EnqueueTests
         page.Entries.ShouldAllBe(entry => entry.ModRevision == 2 && entry.Value == "same");
     }
 
-    /// <summary>Sends a command to every member and collects the errors. Starts over if the leader changed in the meantime.</summary>
-    private static async Task<(string Leader, IReadOnlyList<(QuorumError Error, string Message)> Errors)> CollectErrorsAsync(
-        InMemoryCluster cluster, string processor, string? except = null)
+    /// <summary>Sends a command to every member, and checks that all fail with the same error.</summary>
+    private static async Task<(QuorumError Error, string Message)> GetCommonErrorAsync(InMemoryCluster cluster, string processor)
     {
-        while (true)
-        {
-            var leader = await cluster.LeaderAsync();
-            var before = leader.Status;
-            if (before.Self.Name == except)
-            {
-                await leader.HandOverAsync(TimeSpan.FromSeconds(1));
-                continue;
-            }
-
-            var errors = new List<(QuorumError, string)>();
-            foreach (var node in cluster.Nodes)
-            {
-                var error = await Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync(processor, "x").InTime());
-                errors.Add((error.Error, error.Message));
-            }
-
-            if ((await cluster.LeaderAsync()).Status.Term == before.Term) return (before.Self.Name, errors);
-        }
+        var errors = await Task.WhenAll(
+            cluster.Nodes.Select(node => Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync(processor, "x").InTime())));
+        return errors.Select(error => (error.Error, error.Message)).Distinct().ShouldHaveSingleItem();
     }
 
     private static void AddAppender(QuorumBuilder builder) => builder.AddProcessor("append", (store, payload) =>
