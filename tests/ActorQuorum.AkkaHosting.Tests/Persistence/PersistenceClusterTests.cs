@@ -1,5 +1,6 @@
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
+using ActorQuorum.Platform;
 using ActorQuorum.Server;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
@@ -49,21 +50,16 @@ public sealed class PersistenceClusterTests
         await using var cluster = await InMemoryCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         QuorumNode[] others = [.. cluster.Nodes.Where(node => node != leader)];
+        await Eventually.ShouldBeAsync(() => others[0].Status.FeatureLevel == FeatureLevel.Current, "writes survive an election");
         await using var plugins = new PluginSystem(others[0].Store);
         var all = plugins.Start(plugins.Queries.AllEvents(null));
-        await WriteAsync(1);
+        await plugins.WriteAsync("a", 1, 1);
         (await all.NextAsync()).Event.ShouldBe(1);
 
         await leader.StopAsync();
         await cluster.LeaderAsync(others);
-        await WriteAsync(2);
+        await plugins.WriteAsync("a", 2, 2);
 
         (await all.NextAsync()).Event.ShouldBe(2);
-
-        // An election can fail a write, which an actor would repeat after its recovery.
-        Task WriteAsync(int number) => Eventually.ShouldBeAsync(
-            async () => (await plugins.TryWriteAsync(PluginSystem.Atomic("a", number, number)))[0] is WriteMessageSuccess
-                || (await plugins.ReplayAsync("a")).Highest == number,
-            "the event is stored");
     }
 }
