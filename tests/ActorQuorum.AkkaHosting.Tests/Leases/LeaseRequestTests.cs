@@ -44,7 +44,7 @@ public sealed class LeaseRequestTests
         var node = await quorum.LeaderAsync();
         var dead = quorum.Nodes.First(other => other != node);
         await using var lost = new QuorumLocks(dead.Store, new() { TimeToLive = TimeSpan.FromSeconds(6) });
-        await Retry.WhileAsync(() => lost.AcquireAsync("sbr"), QuorumError.OutcomeUnknown, QuorumError.NoLeader);
+        (await new LeaseRequest(lost, "sbr", Eventually.Deadline).RunAsync(default).InTime()).ShouldNotBeNull();
         await dead.StopAsync().InTime();
 
         await using var locks = new QuorumLocks(new(new InterruptedNode(node, interruptions: 3, ElectAsync)));
