@@ -37,7 +37,6 @@ public sealed class MetricReaderTests : IDisposable
     [Fact]
     public void Two_concurrent_readers_both_get_all_values()
     {
-        using var secondObserves = new ManualResetEventSlim();
         using var firstIsDone = new ManualResetEventSlim();
         var second = new Thread(() => _reader.Collect());
         var calls = 0;
@@ -48,11 +47,10 @@ public sealed class MetricReaderTests : IDisposable
                 case 2:
                     // The second reader starts before the first one has finished.
                     second.Start();
-                    secondObserves.Wait(TimeSpan.FromMilliseconds(300));
+                    SpinWait.SpinUntil(() => second.ThreadState.HasFlag(ThreadState.WaitSleepJoin), Eventually.Deadline);
                     break;
                 case 3:
-                    secondObserves.Set();
-                    firstIsDone.Wait(TimeSpan.FromSeconds(10));
+                    firstIsDone.Wait(Eventually.Deadline);
                     break;
             }
 
