@@ -121,14 +121,14 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_watch_starts_at_a_node_that_answers()
     {
-        await using var node = new HangingServer(_servers[0].Address);
-        node.Hang();
-        using var client = new QuorumClient(node.Address, _servers[1].Address, _servers[2].Address);
+        var address = Loopback.FreeAddress();
+        using var client = new QuorumClient(address, _servers[1].Address, _servers[2].Address);
         var first = await client.Store.PutAsync("a", "1").InTime();
+        await using var empty = await ServerRig.OpenAsync(address: address);
         await using var changes = client.Store.WatchAsync(StoreRange.Of("a"), first).GetAsyncEnumerator();
 
-        // If the watch started on the hung node, the client would take ten seconds to detect it.
-        (await changes.MoveNextAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(8))).ShouldBeTrue();
+        // The first endpoint was down during the put, and now has an empty store. A watch that started there would get nothing.
+        (await changes.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
     }
 
     [Fact]
