@@ -41,11 +41,4 @@ internal static class ConfigFiles
         Skip.If(CliProcess.Find(tool) is null, $"{tool} is not installed.");
         return CliProcess.StartProgram(tool, arguments);
     }
-
-    public static async Task<CliProcess> ShouldSucceedAsync(this CliProcess process)
-    {
-        await CliProcess.RunAsync(process);
-        process.ExitCode.ShouldBe(0, process.ToString());
-        return process;
-    }
 }

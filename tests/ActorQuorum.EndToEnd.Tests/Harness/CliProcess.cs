@@ -72,6 +72,15 @@ internal sealed class CliProcess : IAsyncDisposable
         return process;
     }
 
+    /// <summary>Runs a command once, and requires it to succeed.</summary>
+    public static Task<CliProcess> SucceedAsync(params IEnumerable<string> arguments) => Start(arguments).ShouldSucceedAsync();
+
+    public async Task<CliProcess> ShouldSucceedAsync()
+    {
+        (await RunAsync(this)).ExitCode.ShouldBe(0, ToString());
+        return this;
+    }
+
     public void Type(string line)
     {
         _process.StandardInput.WriteLine(line);

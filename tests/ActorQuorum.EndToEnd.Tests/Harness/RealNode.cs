@@ -42,6 +42,9 @@ internal sealed class RealNode : IAsyncDisposable
 
     public bool IsRunning => Process is { HasExited: false };
 
+    /// <summary>The node as <c>aq member add</c> takes it.</summary>
+    public string MemberArgument => $"{Name}={PeerAddress},{ClientAddress}";
+
     /// <summary>The node's value files, oldest first.</summary>
     public FileInfo[] ValueFiles => new DirectoryInfo(Path.Combine(DataDirectory, "values")) is { Exists: true } values
         ? [.. values.EnumerateFiles("*.val").OrderBy(file => file.Name, StringComparer.Ordinal)]
@@ -99,6 +102,48 @@ internal sealed class RealNode : IAsyncDisposable
         var answer = await CallAsync((node, options) => node.KV.RangeAsync(request, options));
         return answer.Kvs.SingleOrDefault()?.Value.ToStringUtf8();
     }
+
+    /// <summary>Waits until the node has a quorum, and returns the first answer to a linearizable read.</summary>
+    public async Task<string?> ReadAsync(string key)
+    {
+        string? value = null;
+        await Eventually.HoldsAsync($"{Name} answers a read", async () =>
+        {
+            value = await GetAsync(key);
+            return true;
+        }, Process!.ToString);
+        return value;
+    }
+
+    /// <summary>Waits until the node has a quorum, and then makes one write with the client of <c>aq</c>.</summary>
+    public async Task WriteAsync(string key, string value)
+    {
+        await ReadAsync(key);
+        using var client = new EtcdClient([ClientAddress], TimeSpan.FromMinutes(1), tls: Tls);
+        await client.PutAsync(new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) });
+    }
+
+    /// <summary>Waits until the node's own store has the value.</summary>
+    public Task WaitForValueAsync(string key, string value) =>
+        Eventually.HoldsAsync($"{Name} has {key}", async () => await GetAsync(key, serializable: true) == value, Process!.ToString);
+
+    public Task<MemberListResponse> ListMembersAsync() => CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options));
+
+    /// <summary>Waits until the cluster has this many voters, and no longer needs a majority of the previous voters.</summary>
+    public async Task WaitForVotersAsync(int count)
+    {
+        await Eventually.HoldsAsync(
+            $"{Name} lists {count} voters",
+            async () => (await ListMembersAsync()).Members.Count(member => !member.IsLearner) == count, Process!.ToString);
+
+        // The first write commits after the joint configuration, and the second after the final one.
+        await WriteAsync("settled", "1");
+        await WriteAsync("settled", "2");
+    }
+
+    /// <summary>Runs <c>aq member</c> with this node as the endpoint.</summary>
+    public Task<CliProcess> ChangeMembersAsync(params string[] words) =>
+        MemberChange.RunAsync(() => CliProcess.Start(["member", .. words, "--endpoints", ClientAddress, "--timeout", "60s"]));
 
     /// <summary>Returns the node's status, or null if it does not answer.</summary>
     public async Task<StatusResponse?> StatusAsync()
