@@ -7,7 +7,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.BadInput;
 
 [Trait("Row", "RN-8")]
-public sealed class GarbageTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class GarbageTests(ThreeNodes three)
 {
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);
     private readonly RealCluster _cluster = three.Cluster;

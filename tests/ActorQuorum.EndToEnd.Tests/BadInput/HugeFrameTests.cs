@@ -9,7 +9,8 @@ namespace ActorQuorum.EndToEnd.Tests.BadInput;
 
 /// <summary>A peer or client announces a message that is far too large.</summary>
 [Trait("Row", "RN-8")]
-public sealed class HugeFrameTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class HugeFrameTests(ThreeNodes three)
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(20);
     private readonly RealCluster _cluster = three.Cluster;

@@ -3,7 +3,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Clusters;
 
 [Trait("Row", "RP-1")]
-public sealed class ThreeProcessesTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class ThreeProcessesTests(ThreeNodes three)
 {
     private readonly RealCluster _cluster = three.Cluster;
 

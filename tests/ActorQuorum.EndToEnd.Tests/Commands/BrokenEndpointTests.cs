@@ -5,7 +5,8 @@ using Google.Protobuf;
 namespace ActorQuorum.EndToEnd.Tests.Commands;
 
 /// <summary>Commands when an endpoint is down, silent or closes the connection.</summary>
-public sealed class BrokenEndpointTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class BrokenEndpointTests(ThreeNodes three)
 {
     private const string PutPath = "/etcdserverpb.KV/Put";
     private const string RangePath = "/etcdserverpb.KV/Range";

@@ -3,7 +3,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands;
 
-public sealed class ExitCodeTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class ExitCodeTests(ThreeNodes three)
 {
     private readonly RealCluster _cluster = three.Cluster;
 

@@ -4,7 +4,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
 /// <summary>Runs <c>etcdctl</c> if it is installed.</summary>
-public sealed class EtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class EtcdctlTests(ThreeNodes three)
 {
     private const string Program = "etcdctl";
 

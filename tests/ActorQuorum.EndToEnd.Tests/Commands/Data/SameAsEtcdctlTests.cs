@@ -3,7 +3,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
 /// <summary><c>aq</c> and <c>etcdctl</c> print exactly the same output.</summary>
-public sealed class SameAsEtcdctlTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class SameAsEtcdctlTests(ThreeNodes three)
 {
     private static readonly string? Etcdctl = CliProcess.Find("etcdctl");
 

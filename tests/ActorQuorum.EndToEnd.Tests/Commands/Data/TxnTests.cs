@@ -2,7 +2,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
-public sealed class TxnTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class TxnTests(ThreeNodes three)
 {
     private const string Script = """
         value("txn/a") = "1"

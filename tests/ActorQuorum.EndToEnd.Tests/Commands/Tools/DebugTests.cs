@@ -4,7 +4,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
 
 [Trait("Row", "RP-5")]
-public sealed class DebugTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+[Collection(SharedCluster.Name)]
+public sealed class DebugTests(ThreeNodes three)
 {
     private readonly RealCluster _cluster = three.Cluster;
 
