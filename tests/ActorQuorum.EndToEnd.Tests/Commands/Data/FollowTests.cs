@@ -6,7 +6,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
-public sealed class FollowTests
+public sealed class FollowTests(OneNode server) : IClassFixture<OneNode>
 {
     [Theory]
     [InlineData("etcdserver: server stopped", 100, 3)]
@@ -14,10 +14,8 @@ public sealed class FollowTests
     [InlineData("etcdserver: no leader", 100, 1)]
     public async Task Only_the_time_without_a_working_stream_counts_towards_the_timeout(string error, int quietSeconds, int expected)
     {
-        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
-        await cluster.StartAsync();
         var time = new ManualTime();
-        using var etcd = new EtcdClient([cluster.Endpoints], TimeSpan.FromSeconds(60)) { Time = time };
+        using var etcd = new EtcdClient([server.Cluster.Endpoints], TimeSpan.FromSeconds(60)) { Time = time };
         var attempts = 0;
         await Should.ThrowAsync<CommandFailedException>(() => etcd.FollowAsync<string>(
             (_, _) =>

@@ -4,7 +4,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
 /// <summary>The processes that a command starts under <c>aq lock</c>.</summary>
-public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNodes>, IDisposable
+public sealed class LockProcessTests(OneNode server) : IClassFixture<OneNode>, IDisposable
 {
     // Prints its id. It outlasts each wait of a test, and does not keep aq's output open.
     private const string Worker = "sh -c 'echo worker $$; exec sleep 150 >/dev/null 2>&1'";
@@ -30,7 +30,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     [InlineData($"(setsid {StubbornWorker} &); {ReadLine}", Signals.Stop)]
     public async Task A_signal_to_aq_ends_all_descendants_before_the_next_holder_starts(string script, int signal)
     {
-        await using var holder = await StartAsync(script, timeToLive: signal == Signals.Terminate ? "60s" : "15s");
+        await using var holder = await StartAsync(script, timeToLive: signal == Signals.Terminate ? "60s" : "8s");
 
         Signals.Send(holder.Id, signal);
 
@@ -59,7 +59,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     {
         // The tests themselves may run under nohup.
         await using var holder = CliProcess.StartProgram(
-            "env", "--default-signal=HUP", "dotnet", CliProcess.Library, "lock", _name, "--endpoints", three.Cluster.Endpoints,
+            "env", "--default-signal=HUP", "dotnet", CliProcess.Library, "lock", _name, "--endpoints", server.Cluster.Endpoints,
             "--ttl", "60s", "--", "sh", "-c", $"{detach} {Worker} & sleep 150 >/dev/null 2>&1 & echo $! >&2; read line");
         await FindWorkerAsync(holder);
 
@@ -115,7 +115,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
         using var folder = new ScratchFolder();
         var job = folder.Write("job", $"trap 'exit 9' INT; read line </dev/tty; echo got $line; {Worker} | cat & read line");
         await using var terminal = CliProcess.StartProgram(
-            "script", "-qec", $"exec dotnet '{CliProcess.Library}' lock {_name} --endpoints {three.Cluster.Endpoints} -- sh '{job}'",
+            "script", "-qec", $"exec dotnet '{CliProcess.Library}' lock {_name} --endpoints {server.Cluster.Endpoints} -- sh '{job}'",
             "/dev/null");
         terminal.Type("hello");
         await terminal.WaitForOutputAsync("got hello");
@@ -128,7 +128,7 @@ public sealed class LockProcessTests(ThreeNodes three) : IClassFixture<ThreeNode
     }
 
     private CliProcess Start(string command, params IEnumerable<string> words) =>
-        CliProcess.Start([command, "--endpoints", three.Cluster.Endpoints, .. words]);
+        CliProcess.Start([command, "--endpoints", server.Cluster.Endpoints, .. words]);
 
     private async Task RunAsync(string command, params IEnumerable<string> words)
     {

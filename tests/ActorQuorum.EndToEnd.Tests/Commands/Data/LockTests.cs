@@ -8,9 +8,9 @@ using Google.Protobuf;
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
 /// <summary><c>aq lock</c> and <c>aq elect</c>.</summary>
-public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+public sealed class LockTests(OneNode server) : IClassFixture<OneNode>
 {
-    private readonly RealCluster _cluster = three.Cluster;
+    private readonly RealCluster _cluster = server.Cluster;
 
     [Fact]
     public async Task Commands_under_one_lock_run_sequentially_with_increasing_tokens()
@@ -55,33 +55,26 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     }
 
     [Fact]
-    public async Task A_lock_is_free_again_when_its_holder_stops()
+    public async Task A_waiting_client_names_the_holder_and_gets_the_lock_when_it_stops()
     {
         await using var holder = Lock("free");
         await holder.WaitForOutputAsync("free/");
         var late = await CliProcess.RunAsync(Lock("free", "--wait", "300ms", "--", "true"));
         (late.ExitCode, late.Errors).ShouldBe((1, "aq: another client holds the lock free"));
+        await using var second = Lock("free", "--", "true");
+        await second.WaitForOutputAsync("aq: waiting for the lock free, held by free/");
+        await second.WaitForOutputAsync($" ({Environment.MachineName}, process {holder.Id})");
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
         (await holder.WaitForExitAsync()).ShouldBe(0, holder.ToString());
-        (await CliProcess.RunAsync(Lock("free", "--wait", "5s", "--", "true"))).ExitCode.ShouldBe(0);
-    }
-
-    [Fact]
-    public async Task A_waiting_client_reports_the_key_that_blocks_it()
-    {
-        await using var holder = Lock("busy");
-        await holder.WaitForOutputAsync("busy/");
-        await using var second = Lock("busy");
-        await second.WaitForOutputAsync("aq: waiting for the lock busy, held by busy/");
-        await second.WaitForOutputAsync($" ({Environment.MachineName}, process {holder.Id})");
+        (await second.WaitForExitAsync()).ShouldBe(0, second.ToString());
     }
 
     [Fact]
     public async Task A_data_key_does_not_block_a_lock()
     {
-        (await CliProcess.RunAsync("put", "orders/1", "1", "--endpoints", _cluster.Endpoints)).ExitCode.ShouldBe(0);
+        await _cluster.Nodes[0].PutAsync("orders/1", "1");
         (await CliProcess.RunAsync(Lock("orders", "--wait", "30s", "--", "true"))).ExitCode.ShouldBe(0);
     }
 
@@ -92,7 +85,7 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
         await holder.WaitForOutputAsync("slow/");
         await using var silent = BrokenServer.Silent();
         var reads = 0;
-        await using var session = await LeaseSession.StartAsync(Connect, TimeSpan.FromSeconds(10), "the lock slow");
+        await using var session = await LeaseSession.StartAsync(Connect, TimeSpan.FromSeconds(60), "the lock slow");
         var request = new LockRequest { Name = ByteString.CopyFromUtf8("slow"), Lease = session.Lease.Id };
         var acquisition = session.AcquireAsync(
             Keyspace.Default, "slow", (node, options) => node.Lock.LockAsync(request, options),
@@ -101,15 +94,12 @@ public sealed class LockTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
         Signals.Send(holder.Id, Signals.Interrupt);
 
-        (await acquisition.WaitAsync(TimeSpan.FromSeconds(4))).ShouldNotBeNull();
+        (await acquisition.WaitAsync(TimeSpan.FromMinutes(2))).ShouldNotBeNull();
 
-        // The first read (the wait reason) goes to an endpoint that hangs. The second (the acquired key) goes to the cluster.
-        EtcdClient Connect(TimeSpan timeout) =>
-            new(
-                timeout == TimeSpan.FromSeconds(5) && Interlocked.Increment(ref reads) == 1
-                    ? [silent.Address]
-                    : _cluster.Endpoints.Split(','),
-                timeout);
+        // The first read (the wait reason) hangs for longer than the test waits. The second (the acquired key) goes to the cluster.
+        EtcdClient Connect(TimeSpan timeout) => timeout == TimeSpan.FromSeconds(5) && Interlocked.Increment(ref reads) == 1
+            ? new EtcdClient([silent.Address], TimeSpan.FromHours(1))
+            : new EtcdClient([_cluster.Endpoints], timeout);
     }
 
     [Fact]

@@ -3,9 +3,9 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 
 [Trait("Row", "RN-2")]
-public sealed class NamespaceTests(ThreeNodes three) : IClassFixture<ThreeNodes>
+public sealed class NamespaceTests(OneNode server) : IClassFixture<OneNode>
 {
-    private readonly RealCluster _cluster = three.Cluster;
+    private readonly RealCluster _cluster = server.Cluster;
 
     [Fact]
     public async Task A_key_has_its_own_value_in_each_namespace()
