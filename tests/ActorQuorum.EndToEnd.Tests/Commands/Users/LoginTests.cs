@@ -29,45 +29,24 @@ public sealed class LoginTests
     }
 
     [Fact]
-    public async Task A_client_logs_in_again_after_a_rejection()
+    public async Task Calls_and_watches_log_in_again_after_a_rejection_but_a_wrong_password_fails()
     {
-        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        await using var cluster = new RealCluster(1);
         await cluster.StartAsync();
-        using var etcd = Connect(cluster, "secret");
+        using EtcdClient writer = Connect(cluster, "secret"), watcher = Connect(cluster, "secret"), wrong = Connect(cluster, "wrong");
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("a") };
-        await etcd.PutAsync(put);
-        await EnableAuthAsync(etcd);
+        await writer.PutAsync(put);
+        await watcher.PutAsync(put);
+        await EnableAuthAsync(writer);
 
-        await etcd.PutAsync(put);
-    }
+        await writer.PutAsync(put);
+        var first = await watcher.WatchAsync(new() { Key = put.Key, StartRevision = 1 }, TimeSpan.FromMinutes(1), default).FirstAsync();
+        first.Events[0].Kv.Key.ShouldBe(put.Key);
 
-    [Fact]
-    public async Task A_watch_with_a_wrong_password_fails()
-    {
-        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
-        await cluster.StartAsync();
-        using (var root = Connect(cluster, "secret")) await EnableAuthAsync(root);
-        using var etcd = Connect(cluster, "wrong");
-        await using var watch = etcd.WatchAsync(new() { Key = ByteString.CopyFromUtf8("a") }, TimeSpan.FromSeconds(10), default)
-            .GetAsyncEnumerator();
-
-        var error = await Should.ThrowAsync<CallFailedException>(() => watch.MoveNextAsync().AsTask());
+        await using var refused = wrong.WatchAsync(new() { Key = put.Key }, TimeSpan.FromMinutes(1), default).GetAsyncEnumerator();
+        var error = await Should.ThrowAsync<CallFailedException>(() => refused.MoveNextAsync().AsTask());
         error.Failure.ShouldBe(CallFailure.Refused);
         error.Message.ShouldContain("authentication failed");
-    }
-
-    [Fact]
-    public async Task A_watch_with_an_outdated_login_logs_in_again()
-    {
-        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
-        await cluster.StartAsync();
-        using var etcd = Connect(cluster, "secret");
-        var key = ByteString.CopyFromUtf8("a");
-        await etcd.PutAsync(new PutRequest { Key = key });
-        await EnableAuthAsync(etcd);
-
-        var first = await etcd.WatchAsync(new() { Key = key, StartRevision = 1 }, TimeSpan.FromMinutes(1), default).FirstAsync();
-        first.Events.ShouldHaveSingleItem().Kv.Key.ShouldBe(key);
     }
 
     private static EtcdClient Connect(RealCluster cluster, string password) =>

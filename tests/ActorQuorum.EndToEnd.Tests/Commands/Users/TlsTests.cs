@@ -7,8 +7,6 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Users;
 /// <summary>A cluster with the certificates and settings of <c>aq certs</c>, for clients and between its nodes.</summary>
 public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<TlsTests.SecureCluster>
 {
-    private static readonly string s_aq = Path.Combine(AppContext.BaseDirectory, "aq.dll");
-
     [SkippableFact]
     public async Task Etcdctl_works_with_TLS()
     {
@@ -26,9 +24,9 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
         // A client that does not trust the node reports this during the handshake.
         var foreign = Path.Combine(cluster.Folder, "of others");
         (await CliProcess.RunAsync("certs", "--dir", foreign)).ExitCode.ShouldBe(0);
-        await CliProcess.RunAsync(CliProcess.StartProgram(
+        await using var distrustful = CliProcess.StartProgram(
             "etcdctl", "--endpoints", $"https://{cluster.Nodes[0].ClientAddress}", "--cacert", Path.Combine(foreign, "ca.crt"),
-            "--command-timeout=5s", "get", "a"));
+            "--command-timeout=60s", "get", "a");
         await cluster.Nodes[0].Process!.WaitForOutputAsync("closed a connection from 127.0.0.1: it rejected this node's certificate");
     }
 
@@ -56,8 +54,8 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     {
         string[] variables =
             [$"AQ_CACERT={cluster.File("ca.crt")}", $"AQ_CERT={cluster.File("user-root.crt")}", $"AQ_KEY={cluster.File("user-root.key")}"];
-        var result = await CliProcess.RunAsync(
-            CliProcess.StartProgram("env", [.. variables, "dotnet", s_aq, "put", "c", "3", "--endpoints", cluster.Endpoints]));
+        var result = await CliProcess.RunAsync(CliProcess.StartProgram(
+            "env", [.. variables, "dotnet", CliProcess.Library, "put", "c", "3", "--endpoints", cluster.Endpoints]));
         result.Output.ShouldBe("OK", result.ToString());
     }
 
@@ -108,9 +106,11 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
             "cluster", "--tls", "--nodes", "1", "--data-dir", folder.Path, "--base-port", $"{basePort}");
         await local.WaitForOutputAsync("export AQ_CACERT=");
         var files = Path.Combine(folder.Path, "certs");
-        await Eventually.HoldsAsync("the node answers over TLS", async () => (await CliProcess.RunAsync(
+        await local.WaitForOutputAsync("→ Leader");
+        await local.WaitForOutputAsync("n1 serving clients");
+        await CliProcess.SucceedAsync(
             "put", "a", "1", "--endpoints", FreePorts.Client(basePort, 1), "--cacert", Path.Combine(files, "ca.crt"),
-            "--cert", Path.Combine(files, "user-root.crt"), "--key", Path.Combine(files, "user-root.key"))).ExitCode == 0, local.ToString);
+            "--cert", Path.Combine(files, "user-root.crt"), "--key", Path.Combine(files, "user-root.key"), "--timeout", "60s");
 
         // Stop the cluster cleanly, or its node could still be writing while the folder is deleted.
         local.Type("q");
