@@ -1,315 +1,184 @@
 using System.Text.Json;
-using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Membership;
 
 /// <summary>A cluster of processes whose members change while it is used.</summary>
 [Trait("Row", "CO-3")]
-public sealed class MembershipTests : IAsyncLifetime, IAsyncDisposable
+public sealed class MembershipTests
 {
-    private RealCluster? _cluster;
-
-    private RealCluster Cluster => _cluster!;
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        if (_cluster is not null) await _cluster.DisposeAsync();
-    }
-
     [Fact]
     [Trait("Row", "RN-6")]
     public async Task Three_nodes_become_five_and_work_without_two_of_the_founders()
     {
-        await StartClusterAsync(3);
-        await Cluster.Nodes[0].PutAsync("before", "1");
-        RealNode[] newcomers = [Cluster.CreateNewcomer(), Cluster.CreateNewcomer()];
+        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
+        var founder = await FoundAsync(cluster);
+        RealNode[] newcomers = [cluster.CreateNewcomer(), cluster.CreateNewcomer()];
 
-        var added = await MemberAsync(0, ["add", .. newcomers.Select(ToMemberArgument)]);
+        var added = await founder.ChangeMembersAsync("add", newcomers[0].MemberArgument, newcomers[1].MemberArgument);
         added.Output.Split('\n').Length.ShouldBe(2);
         added.Output.ShouldContain(" added to cluster ");
-        (await VotersAsync()).ShouldBe(["n1", "n2", "n3"]);
+        (await ListVotersAsync(founder)).ShouldBe(["n1", "n2", "n3"]);
 
-        foreach (var newcomer in newcomers) newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await WaitForVotersAsync("n1", "n2", "n3", "n4", "n5");
-        await Cluster.Nodes[1].KillAsync();
-        await Cluster.Nodes[2].KillAsync();
-        await Cluster.LeaderAsync();
-        await newcomers[0].PutAsync("after", "2");
-        foreach (var newcomer in newcomers) (await newcomer.GetAsync("before")).ShouldBe("1");
-    }
-
-    [Fact]
-    [Trait("Row", "RN-6")]
-    public async Task A_node_that_joined_can_restart_without_join()
-    {
-        await StartClusterAsync(1);
-        var newcomer = await JoinAsync();
-        await newcomer.KillAsync();
-
-        newcomer.Start();
-        await WaitForReadAsync(newcomer);
-        await newcomer.KillAsync();
-
-        // A supervisor can use --join at each start, even if the endpoint is down.
-        newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await WaitForReadAsync(newcomer);
-        await newcomer.KillAsync();
-        newcomer.Start("--join", newcomer.ClientAddress);
-        await WaitForReadAsync(newcomer);
-    }
-
-    [Fact]
-    public async Task An_added_node_that_never_starts_can_be_removed()
-    {
-        await StartClusterAsync(3);
-        var absent = Cluster.CreateNewcomer();
-        await AssertSucceedsAsync(0, "add", ToMemberArgument(absent));
-
-        await Cluster.Nodes[1].PutAsync("meanwhile", "1");
-        (await Cluster.Nodes[2].GetAsync("meanwhile")).ShouldBe("1");
-        await AssertSucceedsAsync(2, "remove", "n4");
-        await WaitForMembersAsync(0, "n1", "n2", "n3");
-    }
-
-    [Fact]
-    public async Task A_removed_leader_transfers_its_leadership()
-    {
-        await StartClusterAsync(3);
-        var leader = await Cluster.LeaderAsync();
-        var other = Cluster.Nodes.First(node => node != leader);
-
-        await AssertSucceedsAsync(Index(other), "remove", leader.Name);
-
-        await WaitForMembersAsync(Index(other), [.. Cluster.Nodes.Where(node => node != leader).Select(node => node.Name)]);
-        await other.PutAsync("after", "1");
-        await leader.KillAsync();
-        await other.PutAsync("without", "2");
+        foreach (var newcomer in newcomers) newcomer.Start("--join", founder.ClientAddress);
+        await founder.WaitForVotersAsync(5);
+        await cluster.Nodes[1].KillAsync();
+        await cluster.Nodes[2].KillAsync();
+        await cluster.LeaderAsync();
+        await newcomers[0].WriteAsync("after", "2");
+        foreach (var newcomer in newcomers) (await newcomer.GetAsync("founded")).ShouldBe("yes");
     }
 
     [Fact]
     [Trait("Row", "CO-6")]
-    public async Task A_client_skips_a_removed_member()
+    public async Task A_leader_is_removed_and_returns_with_its_data_and_a_member_changes_its_address()
     {
-        await StartClusterAsync(3);
-        var leader = await Cluster.LeaderAsync();
-        var other = Cluster.Nodes.First(node => node != leader);
-        await AssertSucceedsAsync(Index(other), "remove", leader.Name);
+        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
+        await FoundAsync(cluster);
+        var removed = await cluster.LeaderAsync();
+        RealNode[] others = [.. cluster.Nodes.Where(node => node != removed)];
+        var other = others[0];
+
+        await other.ChangeMembersAsync("remove", removed.Name);
+
+        await WaitForMembersAsync(other, 2);
+        await other.PutAsync("after", "1");
+        await removed.Process!.WaitForOutputAsync("was removed from the cluster.");
         await Eventually.HoldsAsync(
             "the node knows that it was removed",
-            async () => await CliProcess.RunAsync(["put", "alone", "1", "--endpoints", leader.ClientAddress, "--timeout", "1s"])
-                is { ExitCode: 3 } refused && refused.Errors.Contains("this node is not part of a cluster", StringComparison.Ordinal),
-            Cluster.Describe);
-        await leader.Process!.WaitForOutputAsync("was removed from the cluster.");
+            async () => await CliProcess.RunAsync("put", "alone", "1", "--endpoints", removed.ClientAddress, "--timeout", "1s")
+                is { ExitCode: 3 } refused && refused.HasPrinted("this node is not part of a cluster"),
+            cluster.Describe);
 
-        var endpoints = $"{leader.ClientAddress},{other.ClientAddress}";
-        (await CliProcess.RunAsync(["put", "next", "1", "--endpoints", endpoints])).ExitCode.ShouldBe(0);
-        (await CliProcess.RunAsync(["member", "add", ToMemberArgument(leader), "--endpoints", endpoints])).ExitCode.ShouldBe(0);
-    }
+        // Clients skip the removed member. A member that never starts delays no write, and can be removed.
+        var (endpoints, absent) = ($"{removed.ClientAddress},{other.ClientAddress}", cluster.CreateNewcomer());
+        await CliProcess.SucceedAsync("put", "next", "1", "--endpoints", endpoints);
+        await MemberChange.RunAsync(() => CliProcess.Start("member", "add", absent.MemberArgument, "--endpoints", endpoints));
+        await removed.KillAsync();
+        await other.PutAsync("meanwhile", "1");
+        await other.ChangeMembersAsync("remove", absent.Name);
+        await WaitForMembersAsync(other, 2);
 
-    [Fact]
-    public async Task A_removed_member_can_be_added_again_with_its_old_data_directory()
-    {
-        await StartClusterAsync(3);
-        var leader = await Cluster.LeaderAsync();
-        var removedNode = Cluster.Nodes.First(node => node != leader);
-        await AssertSucceedsAsync(Index(leader), "remove", removedNode.Name);
-        await removedNode.KillAsync();
-        await leader.PutAsync("meanwhile", "1");
+        await other.ChangeMembersAsync("add", removed.MemberArgument);
+        removed.Start();
+        await other.WaitForVotersAsync(3);
+        (await removed.ReadAsync("meanwhile")).ShouldBe("1");
 
-        await AssertSucceedsAsync(Index(leader), "add", ToMemberArgument(removedNode));
-        removedNode.Start();
-
-        await Eventually.HoldsAsync(
-            "the node is a voter again",
-            async () => (await MembersAsync(Index(leader))).Count(member => member.GetProperty("voter").GetBoolean()) == 3,
-            Cluster.Describe);
-        await WaitForReadAsync(removedNode);
-        (await removedNode.GetAsync("meanwhile")).ShouldBe("1");
-    }
-
-    [Fact]
-    public async Task A_learner_follows_without_a_vote_until_it_is_promoted()
-    {
-        await StartClusterAsync(1);
-        var newcomer = Cluster.CreateNewcomer();
-        await AssertSucceedsAsync(0, "add", ToMemberArgument(newcomer), "--learner");
-        await RefusedAsync(["promote", "n2"], "etcdserver: can only promote a learner member which is in sync with leader");
-
-        newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await newcomer.Process!.WaitForOutputAsync("n2 follows n1");
-        await Eventually.HoldsAsync(
-            "the learner has the new key", async () => await newcomer.GetAsync("founded", serializable: true) == "yes");
-        (await VotersAsync()).ShouldBe(["n1"]);
-
-        await Eventually.HoldsAsync("n2 is promoted", async () => (await MemberAsync(0, "promote", "n2")).ExitCode == 0);
-        (await VotersAsync()).ShouldBe(["n1", "n2"]);
-        await RefusedAsync(["promote", "n2"], "etcdserver: can only promote a learner member");
-    }
-
-    [Fact]
-    public async Task Invalid_changes_return_the_same_errors_as_etcd()
-    {
-        await StartClusterAsync(1);
-        var newcomer = Cluster.CreateNewcomer();
-        await AssertSucceedsAsync(0, "add", ToMemberArgument(newcomer), "--learner");
-        var before = await NamesAsync();
-
-        await RefusedAsync(["add", ToMemberArgument(newcomer)], "etcdserver: Peer URLs already exists");
-        await RefusedAsync(["add", $"other={newcomer.PeerAddress}"], "etcdserver: Peer URLs already exists");
-        await RefusedAsync(["add", "n2=127.0.0.1:1"], "etcdserver: Peer URLs already exists");
-        await RefusedAsync(["remove", "n9"], "there is no member 'n9'; the members are n1, n2.");
-        await RefusedAsync(["remove", "n1"], "etcdserver: re-configuration failed due to not enough started members");
-        await RefusedAsync(["promote", "n1"], "etcdserver: can only promote a learner member");
-        await RefusedAsync(["update", "n2", "--peer", Cluster.Nodes[0].PeerAddress], "etcdserver: Peer URLs already exists");
-        (await MemberAsync(0, "add", "n4")).ExitCode.ShouldBe(2);
-        (await MemberAsync(0, "add", "n4=nowhere")).ExitCode.ShouldBe(2);
-        (await MemberAsync(0, "update", "n2")).ExitCode.ShouldBe(2);
-
-        (await NamesAsync()).ShouldBe(before);
-        (await Cluster.Nodes[0].GetAsync("founded")).ShouldBe("yes");
-    }
-
-    [Fact]
-    public async Task A_member_can_change_its_address()
-    {
-        await StartClusterAsync(3);
-        var moved = Cluster.Nodes[2];
+        var leader = await cluster.LeaderAsync();
+        var moved = others.First(node => node != leader);
         await moved.KillAsync();
-        await Cluster.LeaderAsync();
-        var elsewhere = Cluster.CreateNewcomer();
-        await AssertSucceedsAsync(0, "update", "n3", "--peer", elsewhere.PeerAddress, "--client", elsewhere.ClientAddress);
+        await leader.ChangeMembersAsync("update", moved.Name, "--peer", absent.PeerAddress, "--client", absent.ClientAddress);
+        await File.AppendAllTextAsync(
+            moved.ConfigFile,
+            $"actorquorum.cluster.members.{moved.Name} {{ peer = \"{absent.PeerAddress}\", client = \"{absent.ClientAddress}\" }}\n");
+        await moved.Start().WaitForOutputAsync($"{moved.Name} follows");
+    }
 
-        var file = Path.Combine(Cluster.Folder, "moved.conf");
-        await File.WriteAllTextAsync(
-            file,
-            RealCluster.NodeConfig("n3", moved.DataDirectory)
-            + $"actorquorum.cluster.members.n3 {{ peer = \"{elsewhere.PeerAddress}\", client = \"{elsewhere.ClientAddress}\" }}\n");
-        await using var process = CliProcess.Start("run", "-c", file);
-        await process.WaitForOutputAsync("n3 follows");
+    [Fact]
+    [Trait("Row", "RN-6")]
+    public async Task A_learner_has_no_vote_until_it_is_promoted_and_then_restarts_without_join()
+    {
+        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        var (founder, newcomer) = (await FoundAsync(cluster), cluster.CreateNewcomer());
+        await founder.ChangeMembersAsync("add", newcomer.MemberArgument, "--learner");
+        await ShouldRefuseInvalidChangesAsync(founder, newcomer);
+
+        await newcomer.Start("--join", founder.ClientAddress).WaitForOutputAsync("n2 follows n1");
+        await newcomer.WaitForValueAsync("founded", "yes");
+        (await ListVotersAsync(founder)).ShouldBe(["n1"]);
+        await founder.ChangeMembersAsync("promote", "n2");
+        (await ListVotersAsync(founder)).ShouldBe(["n1", "n2"]);
+
+        // A supervisor can use --join at each start, even if the endpoint is down. A read needs both members.
+        string[][] restarts = [[], ["--join", founder.ClientAddress], ["--join", newcomer.ClientAddress]];
+        foreach (var options in restarts)
+        {
+            await newcomer.KillAsync();
+            newcomer.Start(options);
+            (await newcomer.ReadAsync("founded")).ShouldBe("yes");
+        }
     }
 
     [SkippableFact]
     public async Task Etcdctl_changes_members_too()
     {
-        Skip.If(Etcdctl is null, "etcdctl (Debian: etcd-client) is not installed.");
-        await StartClusterAsync(1);
-        var newcomer = Cluster.CreateNewcomer();
-        (await EtcdctlAsync("member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}", "--learner")).Output
-            .ShouldMatch("^Member +[0-9a-f]+ added to cluster ");
-        var line = (await EtcdctlAsync("member", "list")).Output.Split('\n')
-            .Single(text => text.Contains("unstarted", StringComparison.Ordinal));
+        Skip.If(CliProcess.Find("etcdctl") is null, "etcdctl (Debian: etcd-client) is not installed.");
+        await using var cluster = new RealCluster(1, RealCluster.SteadyLeader);
+        var (founder, newcomer) = (await FoundAsync(cluster), cluster.CreateNewcomer());
+        var peerUrls = $"--peer-urls=http://{newcomer.PeerAddress}";
+        (await ChangeAsync("add", "n2", peerUrls, "--learner")).Output.ShouldMatch("^Member +[0-9a-f]+ added to cluster ");
+        var line = (await ListAsync()).Split('\n').Single(text => text.Contains("unstarted", StringComparison.Ordinal));
         line.ShouldEndWith($", unstarted, , http://{newcomer.PeerAddress}, , true");
         var id = line.Split(',')[0];
-        (await RunEtcdctlAsync(1, "member", "promote", id)).Errors
-            .ShouldContain("can only promote a learner member which is in sync with leader");
-        (await RunEtcdctlAsync(1, "member", "add", "n2", $"--peer-urls=http://{newcomer.PeerAddress}")).Errors
-            .ShouldContain("etcdserver: Peer URLs already exists");
+        await ShouldFailAsync(Start("promote", id), 1, "can only promote a learner member which is in sync with leader");
+        await ShouldFailAsync(Start("add", "n2", peerUrls), 1, "etcdserver: Peer URLs already exists");
 
-        newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
+        newcomer.Start("--join", founder.ClientAddress);
+        var started = $"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}";
         await Eventually.HoldsAsync(
             "n2 has published its name",
-            async () => (await EtcdctlAsync("member", "list")).Output.Contains(
-                $"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, true", StringComparison.Ordinal),
-            Cluster.Describe);
-        await Eventually.HoldsAsync(
-            "n2 is promoted", async () => (await RunEtcdctlAsync(null, "member", "promote", id)).ExitCode == 0, Cluster.Describe);
-        (await EtcdctlAsync("member", "list")).Output
-            .ShouldContain($"{id}, started, n2, http://{newcomer.PeerAddress}, http://{newcomer.ClientAddress}, false");
+            async () => (await ListAsync()).Contains($"{started}, true", StringComparison.Ordinal), cluster.Describe);
+        await ChangeAsync("promote", id);
+        (await ListAsync()).ShouldContain($"{started}, false");
 
-        (await RunEtcdctlAsync(1, "member", "remove", "1234")).Errors.ShouldContain("etcdserver: member not found");
-        (await EtcdctlAsync("member", "remove", id)).Output.ShouldMatch("^Member +[0-9a-f]+ removed from cluster ");
-        (await EtcdctlAsync("member", "list")).Output.Split('\n').Length.ShouldBe(1);
-        await Cluster.Nodes[0].PutAsync("after", "1");
+        await ShouldFailAsync(Start("remove", "1234"), 1, "etcdserver: member not found");
+        (await ChangeAsync("remove", id)).Output.ShouldMatch("^Member +[0-9a-f]+ removed from cluster ");
+        (await ListAsync()).Split('\n').Length.ShouldBe(1);
+        await founder.PutAsync("after", "1");
+
+        CliProcess Start(params string[] words) =>
+            CliProcess.StartProgram("etcdctl", [$"--endpoints={founder.ClientAddress}", "member", .. words]);
+
+        Task<CliProcess> ChangeAsync(params string[] words) => MemberChange.RunAsync(() => Start(words));
+
+        async Task<string> ListAsync() => (await Start("list").ShouldSucceedAsync()).Output;
     }
 
-    private static string? Etcdctl { get; } = CliProcess.Find("etcdctl");
-
-    private static string ToMemberArgument(RealNode node) => $"{node.Name}={node.PeerAddress},{node.ClientAddress}";
-
-    private async Task StartClusterAsync(int nodes)
+    /// <summary>The errors are those of etcd. <paramref name="learner"/> was added, but has not started.</summary>
+    private static async Task ShouldRefuseInvalidChangesAsync(RealNode founder, RealNode learner)
     {
-        _cluster = new RealCluster(nodes, RealCluster.SteadyLeader);
-        await Cluster.StartAsync();
-        await Cluster.Nodes[0].PutAsync("founded", "yes");
+        const string Exists = "etcdserver: Peer URLs already exists";
+        var before = (await founder.ListMembersAsync()).Members;
+
+        await ShouldFailAsync(Start("add", learner.MemberArgument), 1, Exists);
+        await ShouldFailAsync(Start("add", $"other={learner.PeerAddress}"), 1, Exists);
+        await ShouldFailAsync(Start("add", "n2=127.0.0.1:1"), 1, Exists);
+        await ShouldFailAsync(Start("update", "n2", "--peer", founder.PeerAddress), 1, Exists);
+        await ShouldFailAsync(Start("remove", "n9"), 1, "there is no member 'n9'; the members are n1, n2.");
+        await ShouldFailAsync(Start("remove", "n1"), 1, "etcdserver: re-configuration failed due to not enough started members");
+        await ShouldFailAsync(Start("promote", "n1"), 1, "etcdserver: can only promote a learner member");
+        await ShouldFailAsync(Start("promote", "n2"), 1, "etcdserver: can only promote a learner member which is in sync with leader");
+        await ShouldFailAsync(Start("add", "n4"), 2, "aq: ");
+        await ShouldFailAsync(Start("add", "n4=nowhere"), 2, "aq: ");
+        await ShouldFailAsync(Start("update", "n2"), 2, "aq: ");
+
+        (await founder.ListMembersAsync()).Members.Select(member => member.Name).ShouldBe(before.Select(member => member.Name));
+
+        CliProcess Start(params string[] words) => CliProcess.Start(["member", .. words, "--endpoints", founder.ClientAddress]);
     }
 
-    private async Task<RealNode> JoinAsync()
+    private static async Task ShouldFailAsync(CliProcess process, int exitCode, string error)
     {
-        var newcomer = Cluster.CreateNewcomer();
-        await AssertSucceedsAsync(0, "add", ToMemberArgument(newcomer));
-        newcomer.Start("--join", Cluster.Nodes[0].ClientAddress);
-        await WaitForVotersAsync([.. Cluster.Nodes.Select(node => node.Name)]);
-        return newcomer;
+        (await CliProcess.RunAsync(process)).ExitCode.ShouldBe(exitCode, process.ToString());
+        process.Errors.ShouldContain(error);
     }
 
-    private int Index(RealNode node) => Cluster.Nodes.ToList().IndexOf(node);
-
-    private Task<CliProcess> MemberAsync(int nodeIndex, params IEnumerable<string> words) =>
-        CliProcess.RunAsync(["member", .. words, "--endpoints", Cluster.Nodes[nodeIndex].ClientAddress]);
-
-    private async Task AssertSucceedsAsync(int nodeIndex, params IEnumerable<string> words)
+    private static async Task<RealNode> FoundAsync(RealCluster cluster)
     {
-        var result = await MemberAsync(nodeIndex, words);
-        result.ExitCode.ShouldBe(0, $"{result}\n{Cluster.Describe()}");
+        await cluster.StartAsync();
+        await cluster.Nodes[0].PutAsync("founded", "yes");
+        return cluster.Nodes[0];
     }
 
-    /// <summary>Waits until a linearizable read succeeds. With two members, that requires both to be up.</summary>
-    private Task WaitForReadAsync(RealNode node) => Eventually.HoldsAsync(
-        $"{node.Name} serves",
-        async () =>
-        {
-            try
-            {
-                return await node.GetAsync("founded") == "yes";
-            }
-            catch (CallFailedException)
-            {
-                return false;
-            }
-        },
-        Cluster.Describe);
+    /// <summary>Polls, because a node may apply a change slightly later than the leader.</summary>
+    private static Task WaitForMembersAsync(RealNode node, int count) => Eventually.HoldsAsync(
+        $"{node.Name} lists {count} members", async () => (await node.ListMembersAsync()).Members.Count == count, node.Process!.ToString);
 
-    private async Task RefusedAsync(string[] words, string expectedError)
+    private static async Task<string[]> ListVotersAsync(RealNode node)
     {
-        var refused = await MemberAsync(0, words);
-        refused.ExitCode.ShouldBe(1, refused.ToString());
-        refused.Errors.ShouldContain(expectedError);
-    }
-
-    private async Task<JsonElement[]> MembersAsync(int nodeIndex)
-    {
-        var result = await MemberAsync(nodeIndex, "list", "-o", "json");
-        return result.ExitCode == 0 ? [.. JsonDocument.Parse(result.Output).RootElement.EnumerateArray()] : [];
-    }
-
-    private async Task<string[]> NamesAsync(int nodeIndex = 0) =>
-        [.. (await MembersAsync(nodeIndex)).Select(member => member.GetProperty("name").GetString()!)];
-
-    /// <summary>Polls, because a node may apply a change slightly later than the node that handled the request.</summary>
-    private Task WaitForMembersAsync(int nodeIndex, params string[] names) => Eventually.HoldsAsync(
-        $"the members are {string.Join(", ", names)}", async () => (await NamesAsync(nodeIndex)).SequenceEqual(names), Cluster.Describe);
-
-    private async Task<string[]> VotersAsync() =>
-    [
-        .. (await MembersAsync(0)).Where(member => member.GetProperty("voter").GetBoolean())
-            .Select(member => member.GetProperty("name").GetString()!),
-    ];
-
-    private Task WaitForVotersAsync(params string[] names) => Eventually.HoldsAsync(
-        $"the voters are {string.Join(", ", names)}", async () => (await VotersAsync()).SequenceEqual(names), Cluster.Describe);
-
-    private Task<CliProcess> EtcdctlAsync(params string[] words) => RunEtcdctlAsync(0, words);
-
-    private async Task<CliProcess> RunEtcdctlAsync(int? exitCode, params string[] words)
-    {
-        var result = await CliProcess.RunAsync(
-            CliProcess.StartProgram(Etcdctl!, [$"--endpoints={Cluster.Nodes[0].ClientAddress}", .. words]));
-        if (exitCode is { } expected) result.ExitCode.ShouldBe(expected, result.ToString());
-        return result;
+        var list = await CliProcess.SucceedAsync("member", "list", "-o", "json", "--endpoints", node.ClientAddress);
+        using var json = JsonDocument.Parse(list.Output);
+        var voters = json.RootElement.EnumerateArray().Where(member => member.GetProperty("voter").GetBoolean());
+        return [.. voters.Select(member => member.GetProperty("name").GetString()!)];
     }
 }
