@@ -15,7 +15,7 @@ public sealed class JoinRefusalTests : IAsyncLifetime
 
     private RealNode Founder => Cluster.Nodes[0];
 
-    public Task InitializeAsync() => Cluster.StartAsync();
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
@@ -27,39 +27,27 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_was_not_added_cannot_join()
+    public async Task A_node_joins_only_a_cluster_of_its_name_that_has_added_it_and_only_if_it_can_serve_clients()
     {
-        var newcomer = Cluster.CreateNewcomer();
+        await Cluster.StartAsync();
+        var (newcomer, endpoint) = (Cluster.CreateNewcomer(), Founder.ClientAddress);
         await AssertJoinFailsAsync(
-            newcomer, Founder.ClientAddress, 1,
+            newcomer, endpoint, 1,
             $"n2 ({newcomer.PeerAddress}) is not a member of this cluster yet (members n1). Add it first: "
-            + $"aq member add n2={newcomer.PeerAddress},{newcomer.ClientAddress}");
-    }
+            + $"aq member add {newcomer.MemberArgument}");
+        await AssertJoinFailsAsync(Cluster.CreateNewcomer("another"), endpoint, 1, "does not have the configured name \"another\"");
 
-    [Fact]
-    public async Task A_node_cannot_join_a_cluster_with_a_different_name()
-    {
-        var newcomer = Cluster.CreateNewcomer("another");
-        await AssertJoinFailsAsync(newcomer, Founder.ClientAddress, 1, "does not have the configured name \"another\"");
-    }
+        await Founder.ChangeMembersAsync("add", $"n2={newcomer.PeerAddress}");
+        using (var otherProgram = new TcpListener(IPEndPoint.Parse(newcomer.ClientAddress)))
+        {
+            otherProgram.Start();
+            await AssertJoinFailsAsync(newcomer, endpoint, 1, "is in use");
+        }
 
-    [Theory]
-    [InlineData(false, "is in use")]
-    [InlineData(true, "broken.pem")]
-    public async Task A_node_that_cannot_serve_clients_does_not_join(bool hasBrokenCertificate, string error)
-    {
-        var newcomer = Cluster.CreateNewcomer();
-        (await CliProcess.RunAsync("member", "add", $"n2={newcomer.PeerAddress}", "--endpoints", Founder.ClientAddress))
-            .ExitCode.ShouldBe(0);
-        using var otherProgram = new TcpListener(IPEndPoint.Parse(newcomer.ClientAddress));
         var file = Path.Combine(Cluster.Folder, "broken.pem");
         await File.WriteAllTextAsync(file, "not a certificate");
-        if (hasBrokenCertificate)
-            await File.AppendAllTextAsync(newcomer.ConfigFile, $"actorquorum.server.tls {{ certificate = \"{file}\", key = \"{file}\" }}");
-        else
-            otherProgram.Start();
-
-        await AssertJoinFailsAsync(newcomer, Founder.ClientAddress, 1, error);
+        await File.AppendAllTextAsync(newcomer.ConfigFile, $"actorquorum.server.tls {{ certificate = \"{file}\", key = \"{file}\" }}");
+        await AssertJoinFailsAsync(newcomer, endpoint, 1, "broken.pem");
     }
 
     [Fact]
@@ -74,9 +62,9 @@ public sealed class JoinRefusalTests : IAsyncLifetime
     [Fact]
     public async Task A_founder_cannot_join_another_cluster()
     {
-        await Founder.KillAsync();
         await using var other = new RealCluster(1);
-        await other.StartAsync();
+        await Task.WhenAll(Cluster.StartAsync(), other.StartAsync());
+        await Founder.KillAsync();
         var refused = await CliProcess.RunAsync("run", "-c", Founder.ConfigFile, "--join", other.Nodes[0].ClientAddress);
         refused.ExitCode.ShouldBe(1);
         refused.Errors.ShouldContain("n1 was added with the peer address");
