@@ -1,3 +1,4 @@
+using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
@@ -12,35 +13,36 @@ public sealed class DisasterTests
     {
         await using var cluster = new RealCluster(3);
         await cluster.StartAsync();
-        await cluster.Nodes[0].PutAsync("before", "1");
+        await cluster.Nodes[0].WriteAsync("before", "1");
         var survivor = await cluster.LeaderAsync();
         var other = cluster.Nodes.First(node => node != survivor);
         foreach (var node in cluster.Nodes) await node.KillAsync();
 
-        await AssertSucceedsAsync("recover", "-c", survivor.ConfigFile, "--yes");
+        var recover = await CliProcess.SucceedAsync("recover", "-c", survivor.ConfigFile, "--yes");
+        recover.Output.ShouldContain("uncertain");
+        recover.Output.ShouldContain("now forms cluster ");
         survivor.Start();
-        await WaitForWriteAsync(cluster, survivor, "alone");
-        var addResult = await CliProcess.RunAsync("member", "add", ToMemberArgument(other), "--endpoints", survivor.ClientAddress);
-        addResult.ExitCode.ShouldBe(0, $"{addResult}\n{cluster.Describe()}");
+        await survivor.WriteAsync("alone", "1");
+        await survivor.ChangeMembersAsync("add", other.MemberArgument);
         var joinWithoutReset = await CliProcess.RunAsync("run", "-c", other.ConfigFile, "--join", survivor.ClientAddress);
         (joinWithoutReset.ExitCode, joinWithoutReset.Errors.Contains("aq reset", StringComparison.Ordinal))
             .ShouldBe((1, true), joinWithoutReset.ToString());
-        await AssertSucceedsAsync("reset", "-c", other.ConfigFile, "--yes");
+        await CliProcess.SucceedAsync("reset", "-c", other.ConfigFile, "--yes");
 
         // Without --join, a reset node waits and prints what to do.
         other.Start();
         await other.Process!.WaitForOutputAsync("was reset: it is waiting to rejoin its cluster");
         await other.KillAsync();
         other.Start("--join", survivor.ClientAddress);
-        await WaitForVotersAsync(cluster, survivor, 2);
-        (await other.GetAsync("alone")).ShouldBe("1");
+        await survivor.WaitForVotersAsync(2);
+        (await other.ReadAsync("alone")).ShouldBe("1");
         (await other.GetAsync("before", serializable: true)).ShouldBe("1");
 
         // Writes need both voters. The restarted node does not need --join again.
         await other.KillAsync();
         other.Start();
-        await WaitForWriteAsync(cluster, other, "after");
-        (await survivor.GetAsync("after")).ShouldBe("1");
+        await other.WriteAsync("after", "1");
+        (await survivor.ReadAsync("after")).ShouldBe("1");
     }
 
     [Fact]
@@ -53,53 +55,22 @@ public sealed class DisasterTests
         for (var joined = 0; joined < 2; joined++)
         {
             var newcomer = cluster.CreateNewcomer();
-
-            // Retry, because the promotion of the previous member may still be in progress.
-            await Eventually.HoldsAsync(
-                $"{newcomer.Name} is added",
-                async () => (await CliProcess.RunAsync("member", "add", ToMemberArgument(newcomer), "--endpoints", founder.ClientAddress))
-                    .ExitCode == 0,
-                cluster.Describe);
+            await founder.ChangeMembersAsync("add", newcomer.MemberArgument);
             newcomer.Start("--join", founder.ClientAddress);
-            await WaitForVotersAsync(cluster, founder, cluster.Nodes.Count);
+            await founder.WaitForVotersAsync(cluster.Nodes.Count);
         }
 
         foreach (var node in cluster.Nodes) await node.KillAsync();
-        await AssertSucceedsAsync("reset", "-c", founder.ConfigFile, "--yes");
-        founder.Start();
-        await founder.Process!.WaitForOutputAsync("serving clients");
-        var written = await CliProcess.RunAsync("put", "second", "1", "--endpoints", founder.ClientAddress, "--timeout", "2s");
-        written.ExitCode.ShouldBeOneOf([3, 4], written.ToString());
+        await CliProcess.SucceedAsync("reset", "-c", founder.ConfigFile, "--yes");
+        founder.Start("--set", "limits.request-timeout=2s");
+        await Should.ThrowAsync<CallFailedException>(() => founder.PutAsync("second", "1"));
 
         foreach (var node in cluster.Nodes.Skip(1)) node.Start();
-        await WaitForWriteAsync(cluster, cluster.Nodes[1], "meanwhile");
-        await Eventually.HoldsAsync(
-            "the founder has caught up", async () => await founder.GetAsync("meanwhile", serializable: true) == "1", cluster.Describe);
-        (await founder.GetAsync("before")).ShouldBe("1");
+        await cluster.Nodes[1].WriteAsync("meanwhile", "1");
+        await founder.WaitForValueAsync("meanwhile", "1");
+        (await founder.ReadAsync("before")).ShouldBe("1");
+        (await founder.ReadAsync("second")).ShouldBeNull();
         await cluster.Nodes[1].KillAsync();
-        await WaitForWriteAsync(cluster, founder, "with its vote");
+        await founder.WriteAsync("with its vote", "1");
     }
-
-    private static string ToMemberArgument(RealNode node) => $"{node.Name}={node.PeerAddress},{node.ClientAddress}";
-
-    private static async Task AssertSucceedsAsync(params string[] words)
-    {
-        var result = await CliProcess.RunAsync(words);
-        result.ExitCode.ShouldBe(0, result.ToString());
-    }
-
-    private static Task WaitForWriteAsync(RealCluster cluster, RealNode node, string key) => Eventually.HoldsAsync(
-        $"{node.Name} writes {key}",
-        async () => (await CliProcess.RunAsync("put", key, "1", "--endpoints", node.ClientAddress, "--timeout", "2s")).ExitCode == 0,
-        cluster.Describe);
-
-    private static Task WaitForVotersAsync(RealCluster cluster, RealNode node, int voters) => Eventually.HoldsAsync(
-        $"there are {voters} voters",
-        async () =>
-        {
-            var result = await CliProcess.RunAsync("member", "list", "-o", "json", "--endpoints", node.ClientAddress);
-            return result.ExitCode == 0
-                && result.Output.Replace(" ", "", StringComparison.Ordinal).Split("\"voter\":true").Length - 1 == voters;
-        },
-        cluster.Describe);
 }

@@ -33,26 +33,21 @@ public sealed class SoloTests
         soloResult.ExitCode.ShouldBe(0, $"{soloResult}\n{cluster.Describe()}");
         soloResult.Output.ShouldContain("certain   up to entry");
         soloResult.Output.ShouldContain($"{node.Name} now forms cluster ");
-        await WaitForWriteAsync(cluster, node, "k/mine");
-        await WaitForWriteAsync(cluster, others[0], "k/after");
+        await node.WriteAsync("k/mine", "1");
+        await others[0].WriteAsync("k/after", "1");
         (await node.StatusAsync()).ShouldNotBeNull().RaftTerm.ShouldBeGreaterThan(term);
         (await node.GetAllAsync("k/", serializable: false)).Keys.ShouldBe(["k/before", "k/mine"], ignoreOrder: true);
         (await others[1].GetAllAsync("k/", serializable: false)).Keys.ShouldBe(["k/after", "k/before"], ignoreOrder: true);
         process.Output.ShouldContain($"{node.Name} has left cluster ");
 
         // The old cluster removes the node and then adds it as a new member.
-        await AssertSucceedsAsync("member", "remove", node.Name, "--endpoints", others[0].ClientAddress);
-        await AssertSucceedsAsync(
-            "member", "add", $"{node.Name}={node.PeerAddress},{node.ClientAddress}", "--endpoints", others[0].ClientAddress);
-        await AssertSucceedsAsync("reset", "-c", node.ConfigFile, "--yes");
-        await Eventually.HoldsAsync(
-            "the node is a voter again",
-            async () => (await CliProcess.RunAsync("member", "list", "-o", "json", "--endpoints", others[0].ClientAddress)).Output
-                .Replace(" ", "", StringComparison.Ordinal).Split("\"voter\":true").Length - 1 == 3,
-            cluster.Describe);
+        await others[0].ChangeMembersAsync("remove", node.Name);
+        await others[0].ChangeMembersAsync("add", node.MemberArgument);
+        await CliProcess.SucceedAsync("reset", "-c", node.ConfigFile, "--yes");
+        await others[0].WaitForVotersAsync(3);
         (await node.GetAllAsync("k/", serializable: false)).Keys.ShouldBe(["k/after", "k/before"], ignoreOrder: true);
         await others[0].KillAsync();
-        await WaitForWriteAsync(cluster, node, "k/with-its-vote");
+        await node.WriteAsync("k/with-its-vote", "1");
         process.HasExited.ShouldBeFalse(process.ToString());
 
         // The nodes of both clusters keep connecting to each other, but each logs the refusal only once.
@@ -62,15 +57,4 @@ public sealed class SoloTests
 
     private static int CountLines(RealNode node, string text) =>
         node.Process!.Output.Split('\n').Count(line => line.Contains(text, StringComparison.Ordinal));
-
-    private static async Task AssertSucceedsAsync(params string[] words)
-    {
-        var result = await CliProcess.RunAsync(words);
-        result.ExitCode.ShouldBe(0, result.ToString());
-    }
-
-    private static Task WaitForWriteAsync(RealCluster cluster, RealNode node, string key) => Eventually.HoldsAsync(
-        $"{node.Name} writes {key}",
-        async () => (await CliProcess.RunAsync("put", key, "1", "--endpoints", node.ClientAddress, "--timeout", "2s")).ExitCode == 0,
-        cluster.Describe);
 }
