@@ -48,10 +48,13 @@ internal sealed record Release(string Commit, string Command, int Level)
         {
             await ExtractAsync(source.FullName);
 
-            // A security advisory about one of its packages must not keep an old release from building.
+            // A security advisory about one of its packages must not keep an old release from building. Only the
+            // program is needed, so the build skips analyzers, documentation and symbols.
             await using var build = CliProcess.StartProgram(
                 "dotnet", "build", Path.Combine(source.FullName, "src", "ActorQuorum.Cli"), "-c", "Release", "-o", $"{output}.tmp",
-                "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:NuGetAudit=false");
+                "-nodeReuse:false", "-m:1", "-p:RunAnalyzers=false", "-p:NuGetAudit=false", "-p:TreatWarningsAsErrors=false",
+                "-p:EnforceCodeStyleInBuild=false", "-p:GenerateDocumentationFile=false", "-p:ProduceReferenceAssembly=false",
+                "-p:DebugType=none", "-p:DebugSymbols=false", "-p:EmbedAllSources=false", "-p:EmbedUntrackedSources=false");
             (await build.WaitForExitAsync(s_buildTimeout)).ShouldBe(0, build.ToString());
             Directory.Move($"{output}.tmp", output);
             return library;
