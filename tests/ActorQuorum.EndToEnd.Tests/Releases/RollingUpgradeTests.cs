@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Clusters;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Locks;
@@ -50,7 +51,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         ConcurrentQueue<StoreEntry> watched = [];
         var watching = WatchAsync(client.Store, watched, stopWatching.Token);
 
-        // The writes of each step are enough for this build to write values to its files.
+        // The writes of a few steps are enough for this build to write values to its files.
         var writing = (_writers = new(Cluster) { PaddedBytes = 4 << 10 }).RunAsync(3, stopWriting.Token);
 
         try
@@ -98,7 +99,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         var (n1, n3) = (Cluster.Nodes[0], Cluster.Nodes[2]);
         await Cluster.StartAsync();
         await WaitForCurrentLevelAsync();
-        await Eventually.GetAsync("a write succeeds", async () => await n1.PutAsync("k", "v"));
+        await n1.WriteAsync("k", "v");
 
         await n3.KillAsync();
         n3.Library = old;
@@ -108,9 +109,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await Cluster.StartAsync();
 
         var n4 = Cluster.CreateNewcomer();
-        await Eventually.HoldsAsync("n4 is added", async () =>
-            await AqAsync("member", "add", $"n4={n4.PeerAddress},{n4.ClientAddress}") is var add
-            && (add.ExitCode == 0 || add.HasPrinted("already")));
+        await n1.ReadAsync("k");
+        await n1.ChangeMembersAsync("add", n4.MemberArgument);
         n4.Library = old;
         await n4.Start("--join", n1.ClientAddress).WaitForOutputAsync("of the peer protocol");
         await Eventually.HoldsAsync(
@@ -155,10 +155,10 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     {
         node.Process!.Type("q");
         (await node.Process.WaitForExitAsync()).ShouldBe(0, node.Process.ToString());
-        await WaitForWritesAsync();
+        await WaitForWritesAsync(2 * EntriesPerSnapshot);
         node.Library = library;
         node.Start();
-        await Eventually.GetAsync($"{node.Name} has caught up", async () => await node.GetAllAsync("none", false), Cluster.Describe);
+        await node.ReadAsync("none");
         await WaitForWritesAsync();
     }
 
@@ -167,30 +167,36 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await Eventually.HoldsAsync($"{node.Name} leads", async () =>
         {
             var leader = await Cluster.LeaderAsync();
-            if (leader != node && await node.StatusAsync() is { } status) await leader.MoveLeaderAsync(status.Header.MemberId);
+            try
+            {
+                if (leader != node && await node.StatusAsync() is { } status) await leader.MoveLeaderAsync(status.Header.MemberId);
+            }
+            catch (CallFailedException e) when (e.Failure == CallFailure.Refused)
+            {
+                // An election can overtake the call. Any other refusal is a fault.
+                e.Message.ShouldContain("etcdserver: not leader");
+            }
+
             return leader == node;
         }, Cluster.Describe);
         await WaitForWritesAsync();
     }
 
-    private Task WaitForWritesAsync()
+    private Task WaitForWritesAsync(int count = EntriesPerSnapshot)
     {
-        var target = _writers.Acknowledged.Count + (3 * EntriesPerSnapshot);
+        var target = _writers.Acknowledged.Count + count;
         return Eventually.HoldsAsync("writes succeed", () => _writers.Acknowledged.Count >= target, Cluster.Describe);
     }
 
-    private Task WaitForCurrentLevelAsync() => Eventually.HoldsAsync(
-        "the level has risen", async () => (await GetLevelsAsync()).All(level => level == FeatureLevel.Current), Cluster.Describe);
+    private Task WaitForCurrentLevelAsync() => Task.WhenAll(Cluster.Nodes.Select(node => Eventually.HoldsAsync(
+        "the level has risen", async () => await node.StatusAsync() is { FeatureLevel: FeatureLevel.Current }, Cluster.Describe)));
 
     private Task<int[]> GetLevelsAsync() => Eventually.GetAsync("all members report their level", async () =>
     {
-        using var json = JsonDocument.Parse((await AqAsync("status", "-o", "json")).Output);
+        using var json = JsonDocument.Parse((await CliProcess.RunAsync("status", "-o", "json", "--endpoints", Cluster.Endpoints)).Output);
         JsonElement[] rows = [.. json.RootElement.EnumerateArray()];
         return rows.Any(row => row.TryGetProperty("error", out _))
             ? null
             : rows.Select(row => row.GetProperty("feature_level").GetInt32()).ToArray();
     });
-
-    private Task<CliProcess> AqAsync(params string[] arguments) =>
-        CliProcess.RunAsync([.. arguments, "--endpoints", string.Join(',', Cluster.Running.Select(node => node.ClientAddress))]);
 }
