@@ -33,8 +33,15 @@ public sealed class PackageTests : IDisposable
               <fallbackPackageFolders><add key="usual" value="{GetGlobalPackagesFolder()}" /></fallbackPackageFolders>
             </configuration>
             """);
-        await DotnetAsync("new", "console", "-o", shop, "--no-restore");
-        await DotnetAsync("add", shop, "package", "ActorQuorum", "--version", _version);
+        await File.WriteAllTextAsync(In(Directory.CreateDirectory(shop).FullName, "shop.csproj"), $"""
+            <Project Sdk="Microsoft.NET.Sdk">
+              <PropertyGroup>
+                <OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><NuGetAudit>false</NuGetAudit>
+                <ImplicitUsings>enable</ImplicitUsings><Nullable>enable</Nullable><RunAnalyzers>false</RunAnalyzers>
+              </PropertyGroup>
+              <ItemGroup><PackageReference Include="ActorQuorum" Version="{_version}" /></ItemGroup>
+            </Project>
+            """);
         File.Copy(In(Repository.Root, "samples/QuickStart/Program.cs"), In(shop, "Program.cs"), overwrite: true);
         (await DotnetAsync("run", "--project", shop)).ShouldBe("hello, from the Leader n1");
 
