@@ -1,22 +1,16 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.EndToEnd.Tests.Samples;
 
 namespace ActorQuorum.EndToEnd.Tests.Releases;
 
 /// <summary>Runs the samples of the first release on today's libraries.</summary>
-public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<FirstSamples>, IAsyncLifetime, IAsyncDisposable
+public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<FirstSamples>, IAsyncLifetime
 {
-    private readonly ScratchFolder _folder = new();
-    private readonly List<CliProcess> _processes = [];
+    private SampleProcesses Programs { get; } = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var process in _processes) await process.DisposeAsync();
-        _folder.Dispose();
-    }
+    public async Task DisposeAsync() => await Programs.DisposeAsync();
 
     [Fact]
     public void Obsolete_API_is_a_warning_that_names_the_replacement() =>
@@ -25,8 +19,8 @@ public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<First
     [Fact]
     public async Task Ten_lines()
     {
-        Directory.CreateDirectory(Path.Combine(_folder.Path, "config"));
-        _folder.Write("config/n1.conf", DescribeCluster(1) + "actorquorum.node.name = n1");
+        Directory.CreateDirectory(Path.Combine(Programs.Folder.Path, "config"));
+        Programs.Folder.Write("config/n1.conf", SampleProcesses.DescribeCluster(1) + "actorquorum.node.name = n1");
 
         var sample = Start("TenLines");
 
@@ -37,7 +31,7 @@ public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<First
     [Fact]
     public async Task A_replicated_counter()
     {
-        var counter = Start("ReplicatedCounter", _folder.Write("cluster.conf", DescribeCluster(1)), "n1");
+        var counter = Start("ReplicatedCounter", Programs.Folder.Write("cluster.conf", SampleProcesses.DescribeCluster(1)), "n1");
 
         foreach (var line in (string[])["5", "five", "7"]) counter.Type(line);
         counter.CloseInput();
@@ -47,19 +41,8 @@ public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<First
     }
 
     [Fact]
-    public async Task A_worker_that_runs_on_the_leader_only()
-    {
-        var file = _folder.Write("cluster.conf", DescribeCluster(3) + RealCluster.SteadyLeader);
-        CliProcess[] workers =
-            [.. Enumerable.Range(1, 3).Select(i => Start("LeaderOnlyWorker", $"--cluster={file}", $"--actorquorum:node:name=n{i}"))];
-        string Describe() => string.Join('\n', workers.AsEnumerable());
-        await Eventually.HoldsAsync("a worker is active", () => workers.Any(HasWorked), Describe);
-        var first = workers.Single(HasWorked);
-
-        first.Kill();
-
-        await Eventually.HoldsAsync("another worker takes over", () => workers.Count(HasWorked) == 2, Describe);
-    }
+    public Task A_worker_that_runs_on_the_leader_only() =>
+        Programs.ShouldWorkOnTheLeaderOnlyAsync(samples.GetProgram("LeaderOnlyWorker"), @" works, term (\d+)");
 
     [Fact]
     public async Task Three_nodes_in_one_process_over_their_own_transport()
@@ -70,19 +53,5 @@ public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<First
         sample.Output.ShouldMatch(@"^n3 reads hello\s+n[123] led and has stopped\s+another leads, the greeting is hello\s*$");
     }
 
-    private static bool HasWorked(CliProcess worker) => worker.HasPrinted(" works, term ");
-
-    private static string DescribeCluster(int count)
-    {
-        var basePort = FreePorts.BasePort();
-        var members = Enumerable.Range(1, count).Select(i =>
-            $"n{i} {{ peer = \"{FreePorts.Peer(basePort, i)}\", client = \"{FreePorts.Client(basePort, i)}\" }}");
-        return $"actorquorum.cluster {{ id = samples, members {{ {string.Join(", ", members)} }} }}\n";
-    }
-
-    private CliProcess Start(string sample, params string[] arguments)
-    {
-        _processes.Add(CliProcess.StartLibrary(samples.GetProgram(sample), _folder.Path, arguments));
-        return _processes[^1];
-    }
+    private CliProcess Start(string sample, params string[] arguments) => Programs.Start(samples.GetProgram(sample), arguments);
 }

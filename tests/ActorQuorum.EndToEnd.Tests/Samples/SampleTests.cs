@@ -4,26 +4,19 @@ using ActorQuorum.Tests.Common;
 namespace ActorQuorum.EndToEnd.Tests.Samples;
 
 /// <summary>Runs each sample as described in its header comment.</summary>
-public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
+public sealed class SampleTests : IAsyncLifetime
 {
-    private readonly ScratchFolder _folder = new();
-    private readonly List<CliProcess> _processes = [];
+    private SampleProcesses Programs { get; } = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        foreach (var process in _processes) await process.DisposeAsync();
-        _folder.Dispose();
-    }
+    public async Task DisposeAsync() => await Programs.DisposeAsync();
 
     [Fact]
     [Trait("Row", "CO-7")]
     public async Task Three_nodes_in_one_process()
     {
-        var sample = Start("ThreeNodesInOneProcess");
+        var sample = Programs.Start("ThreeNodesInOneProcess");
         (await sample.WaitForExitAsync()).ShouldBe(0, sample.ToString());
         var lines = sample.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         lines.Length.ShouldBe(4, sample.ToString());
@@ -35,8 +28,8 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     [Trait("Row", "CO-2")]
     public async Task A_replicated_counter()
     {
-        var file = ClusterFile(3, RealCluster.SteadyLeader);
-        CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Start("ReplicatedCounter", file, $"n{i}"))];
+        var file = Programs.Folder.Write("cluster.conf", SampleProcesses.DescribeCluster(3) + RealCluster.SteadyLeader);
+        CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Programs.Start("ReplicatedCounter", file, $"n{i}"))];
         foreach (var counter in counters) await counter.WaitForOutputAsync("Type numbers");
         foreach (var (counter, sum) in counters.Zip([5, 10, 15]))
         {
@@ -53,30 +46,17 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task A_worker_that_runs_on_the_leader_only()
-    {
-        var file = ClusterFile(3, RealCluster.SteadyLeader);
-        CliProcess[] workers = [.. Enumerable.Range(1, 3).Select(i => Start(
-            "LeaderOnlyWorker", $"--cluster={file}", $"--actorquorum:node:name=n{i}",
-            $"--actorquorum:node:data-dir={InFolder($"n{i}")}"))];
-        await Eventually.HoldsAsync("a worker is active", () => workers.Any(HasWorked), () => string.Join('\n', workers.AsEnumerable()));
-        var first = workers.Single(HasWorked);
-
-        first.Kill();
-
-        CliProcess[] others = [.. workers.Where(worker => worker != first)];
-        await Eventually.HoldsAsync(
-            "another worker takes over", () => others.Count(HasWorked) == 1, () => string.Join('\n', others.AsEnumerable()));
-    }
+    public Task A_worker_that_runs_on_the_leader_only() =>
+        Programs.ShouldWorkOnTheLeaderOnlyAsync("LeaderOnlyWorker", @", counted by n\d in term (\d+)");
 
     [Fact]
     public async Task A_lock_whose_holder_was_paused()
     {
         await using var cluster = new RealCluster(1);
         await cluster.StartAsync();
-        var first = Start("FencedLock", cluster.Endpoints);
+        var first = Programs.Start("FencedLock", cluster.Endpoints);
         await first.WaitForOutputAsync("writing with token");
-        var second = Start("FencedLock", cluster.Endpoints);
+        var second = Programs.Start("FencedLock", cluster.Endpoints);
         Signals.Send(first.Id, Signals.Stop);
         await second.WaitForOutputAsync("writing with token");
 
@@ -90,24 +70,18 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task An_Akka_cluster_that_survives_a_partition()
     {
-        var file = ClusterFile(3);
-        var ports = FreePorts.BasePort();
-
         // Run the sample from its own output directory. The test directory omits assemblies that ship with ASP.NET Core.
         var output = new DirectoryInfo(AppContext.BaseDirectory);
         var program = Path.Combine(Repository.Root, "samples", "AkkaCluster", "bin", output.Parent!.Name, output.Name, "AkkaCluster");
-        CliProcess[] nodes = [.. Enumerable.Range(1, 3).Select(i => Start(
-            program, $"--cluster={file}", $"--actorquorum:node:name=n{i}", $"--actorquorum:node:data-dir={InFolder($"n{i}")}",
-            $"--akka-ports={ports}"))];
+        var nodes = Programs.StartThree(program, "", $"--akka-ports={FreePorts.BasePort()}");
         foreach (var node in nodes) await node.WaitForOutputAsync("sees 3 members");
-        await Eventually.HoldsAsync("billing runs", () => nodes.Any(IsBilling), () => string.Join('\n', nodes.AsEnumerable()));
+        await Eventually.HoldsAsync("billing runs", () => nodes.Any(IsBilling), Programs.ToString);
         var first = nodes.Single(IsBilling);
         CliProcess[] others = [.. nodes.Where(node => node != first)];
 
         // To the other nodes, a paused process looks like a network partition.
         Signals.Send(first.Id, Signals.Stop);
-        await Eventually.HoldsAsync(
-            "billing runs on another node", () => others.Count(IsBilling) == 1, () => string.Join('\n', nodes.AsEnumerable()));
+        await Eventually.HoldsAsync("billing runs on another node", () => others.Count(IsBilling) == 1, Programs.ToString);
         foreach (var node in others) await node.WaitForOutputAsync("sees 2 members");
     }
 
@@ -118,32 +92,10 @@ public sealed class SampleTests : IAsyncLifetime, IAsyncDisposable
         var readme = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "README.md"));
         readme[readme.IndexOf("```csharp", StringComparison.Ordinal)..].ShouldStartWith($"```csharp\n{code}```");
 
-        var sample = Start("QuickStart");
+        var sample = Programs.Start("QuickStart");
         (await sample.WaitForExitAsync()).ShouldBe(0, sample.ToString());
         sample.Output.Trim().ShouldBe("hello, from the Leader n1");
     }
 
-    private static bool HasWorked(CliProcess worker) => worker.Output.Contains(", counted by n", StringComparison.Ordinal);
-
     private static bool IsBilling(CliProcess node) => node.Output.Contains("billing runs", StringComparison.Ordinal);
-
-    private string InFolder(string name) => Path.Combine(_folder.Path, name);
-
-    private CliProcess Start(string sample, params string[] arguments)
-    {
-        var process = CliProcess.StartLibrary(sample, _folder.Path, arguments);
-        _processes.Add(process);
-        return process;
-    }
-
-    private string ClusterFile(int count, string settings = "")
-    {
-        var basePort = FreePorts.BasePort();
-        var members = Enumerable.Range(1, count).Select(i =>
-            $"n{i} {{ peer = \"{FreePorts.Peer(basePort, i)}\", client = \"{FreePorts.Client(basePort, i)}\" }}");
-        var self = count == 1 ? "actorquorum.node.name = n1\n" : "";
-        return _folder.Write(
-            "cluster.conf",
-            $"{self}actorquorum.cluster {{ id = samples, members {{\n{string.Join('\n', members)}\n}} }}\n{settings}");
-    }
 }
