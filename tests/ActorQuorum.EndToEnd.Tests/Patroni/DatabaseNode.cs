@@ -34,8 +34,8 @@ internal sealed class DatabaseNode(string name, string folder, string sqlAddress
               connect_address: {{apiAddress}}
             bootstrap:
               dcs:
-                ttl: 15
-                loop_wait: 3
+                ttl: 14
+                loop_wait: 2
                 retry_timeout: 5
                 synchronous_mode: true
                 postgresql:

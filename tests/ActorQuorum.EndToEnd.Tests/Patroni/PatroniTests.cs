@@ -26,31 +26,26 @@ public sealed class PatroniTests(ITestOutputHelper output)
         var inserting = rows.InsertAsync(stop.Token);
         await WaitForProgressAsync(rows, databases);
 
-        await first.KillAsync();
-        Log($"killed {first.Name}, PostgreSQL's leader", rows);
-        var second = await databases.LeaderAsync(except: first);
-        await WaitForProgressAsync(rows, databases);
-        Log($"{second.Name} leads PostgreSQL", rows);
-        first.Start();
-        await databases.WaitForReplicationAsync();
-        Log($"{first.Name} replicates again");
-
         var quorumLeader = await quorum.LeaderAsync();
         await quorumLeader.KillAsync();
         Log($"killed {quorumLeader.Name}, the quorum's leader", rows);
         var nextQuorumLeader = await quorum.LeaderAsync();
         await WaitForProgressAsync(rows, databases);
         Log($"{nextQuorumLeader.Name} leads the quorum", rows);
-        (await databases.LeaderAsync()).ShouldBe(second, "a new leader of the quorum does not change the leader of PostgreSQL");
+        (await databases.LeaderAsync()).ShouldBe(first, "a new leader of the quorum does not change the leader of PostgreSQL");
         quorumLeader.Start();
         await databases.WaitForReplicationAsync();
 
         // Kill both leaders at once. The next leader of the quorum then expires the lease of PostgreSQL's leader.
-        await Task.WhenAll(nextQuorumLeader.KillAsync(), second.KillAsync());
-        Log($"killed {nextQuorumLeader.Name} and {second.Name}, both leaders", rows);
-        var third = await databases.LeaderAsync(except: second);
+        await Task.WhenAll(nextQuorumLeader.KillAsync(), first.KillAsync());
+        Log($"killed {nextQuorumLeader.Name} and {first.Name}, both leaders", rows);
+        var second = await databases.LeaderAsync(except: first);
         await WaitForProgressAsync(rows, databases);
-        Log($"{third.Name} leads PostgreSQL", rows);
+        Log($"{second.Name} leads PostgreSQL", rows);
+        await quorum.StartAsync();
+        first.Start();
+        await databases.WaitForReplicationAsync();
+        Log($"{first.Name} replicates again");
 
         await stop.CancelAsync();
         await inserting;
