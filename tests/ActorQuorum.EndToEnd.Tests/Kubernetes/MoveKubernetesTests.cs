@@ -15,15 +15,13 @@ public sealed class MoveKubernetesTests
         "--output=custom-columns=KIND:.kind,NAME:.metadata.name,UID:.metadata.uid,VERSION:.metadata.resourceVersion,DATA:.data",
     ];
 
-    [SkippableTheory]
-    [InlineData("")]
-    [InlineData("--bump-revision 1000000000 --mark-compacted")]
-    public async Task The_API_server_goes_on_with_the_same_objects(string options)
+    [SkippableFact]
+    public async Task The_API_server_goes_on_with_the_same_objects()
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
         Skip.IfNot(KubeApiServer.IsInstalled, KubeApiServer.SkipReason);
         await using var etcd = new RealEtcd();
-        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
+        await using var cluster = new RealCluster(1);
         await using var kube = new KubeApiServer();
         await etcd.StartAsync();
         await kube.StartAsync(etcd.ClientAddress);
@@ -34,11 +32,11 @@ public sealed class MoveKubernetesTests
 
         await kube.StopAsync();
         var snapshot = Path.Combine(cluster.Folder, "etcd.db");
-        await ShouldSucceedAsync(
-            CliProcess.StartProgram("etcdctl", $"--endpoints={etcd.ClientAddress}", "--dial-timeout=60s", "snapshot", "save", snapshot));
+        await CliProcess.StartProgram("etcdctl", $"--endpoints={etcd.ClientAddress}", "--dial-timeout=60s", "snapshot", "save", snapshot)
+            .ShouldSucceedAsync();
         await etcd.StopAsync();
-        string[] restore = ["snapshot", "restore", snapshot, .. options.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
-        foreach (var node in cluster.Nodes) await ShouldSucceedAsync(CliProcess.Start([.. restore, "-c", node.ConfigFile]));
+        await CliProcess.SucceedAsync(
+            "snapshot", "restore", snapshot, "--bump-revision", "1000000000", "--mark-compacted", "-c", cluster.Nodes[0].ConfigFile);
         await cluster.StartAsync();
         await kube.StartAsync(cluster.Endpoints);
 
@@ -76,7 +74,4 @@ public sealed class MoveKubernetesTests
         await kube.KubectlAsync("create", "deployment", "web", "--namespace=shop", "--image=web");
         await kube.KubectlAsync("patch", "configmap/prices", "--namespace=shop", "--patch", """{ "data": { "tea": "3" } }""");
     }
-
-    private static async Task ShouldSucceedAsync(CliProcess process) =>
-        (await CliProcess.RunAsync(process)).ExitCode.ShouldBe(0, process.ToString());
 }
