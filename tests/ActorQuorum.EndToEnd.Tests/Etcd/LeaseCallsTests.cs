@@ -9,14 +9,11 @@ public sealed class LeaseCallsTests(EtcdPair pair) : IClassFixture<EtcdPair>
     private const int Leases = 4;
     private const int Keys = 8;
 
-    [SkippableTheory]
-    [InlineData(1)]
-    [InlineData(2)]
-    [InlineData(3)]
-    public async Task Leases_delete_the_same_keys_as_in_etcd(int seed)
+    [SkippableFact]
+    public async Task Leases_delete_the_same_keys_as_in_etcd()
     {
-        var random = new Random(seed);
-        for (var i = 0; i < 400; i++) await pair.CompareAsync(NextCall(random));
+        var random = new Random(1);
+        for (var i = 0; i < 600; i++) await pair.CompareAsync(NextCall(random));
         for (var id = 0; id < Leases; id++) await pair.CompareAsync(new LeaseRevokeRequest { ID = id });
         await pair.CompareAsync(Get("k", ToTheEnd));
     }

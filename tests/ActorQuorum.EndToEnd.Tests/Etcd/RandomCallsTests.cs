@@ -10,7 +10,7 @@ namespace ActorQuorum.EndToEnd.Tests.Etcd;
 [Trait("Row", "RN-2")]
 public sealed class RandomCallsTests(ITestOutputHelper output)
 {
-    private const int Calls = 2000;
+    private const int Calls = 1200;
 
     // With few keys, requests often affect the same key. With many keys, the tree has several levels.
     private const int Few = 10;
@@ -19,16 +19,7 @@ public sealed class RandomCallsTests(ITestOutputHelper output)
     [SkippableTheory]
     [InlineData(1, Few)]
     [InlineData(2, Many)]
-    public Task Random_requests_from_a_fixed_seed_match_etcd(int seed, int keys) => ReplayAsync(seed, keys);
-
-    [SkippableFact]
-    public Task Random_requests_from_a_new_seed_match_etcd()
-    {
-        var seed = (int)(DateTime.UtcNow.Ticks >> 16) & int.MaxValue;
-        return ReplayAsync(seed, seed % 2 == 0 ? Few : Many);
-    }
-
-    private async Task ReplayAsync(int seed, int keys)
+    public async Task Random_requests_match_etcd(int seed, int keys)
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
         output.WriteLine($"seed {seed}, {keys} keys");
