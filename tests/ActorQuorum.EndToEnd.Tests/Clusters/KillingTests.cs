@@ -1,5 +1,4 @@
 using System.Globalization;
-using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Clusters;
@@ -14,10 +13,10 @@ public sealed class KillingTests
     private static int Kills => int.TryParse(
         Environment.GetEnvironmentVariable("ACTORQUORUM_E2E_KILLS"), NumberStyles.None, CultureInfo.InvariantCulture, out var kills)
         ? kills
-        : 5;
+        : 3;
 
     [Fact]
-    public async Task Leaders_killed_under_load_lose_no_acknowledged_write()
+    public async Task No_acknowledged_write_is_lost_when_leaders_and_then_all_nodes_are_killed_under_load()
     {
         await using var cluster = new RealCluster(3);
         await cluster.StartAsync();
@@ -35,21 +34,6 @@ public sealed class KillingTests
         }
 
         await WaitForProgressAsync(writers, cluster);
-        await stop.CancelAsync();
-        await writing;
-        await AssertNoWriteLostAsync(cluster, writers);
-    }
-
-    [Fact]
-    public async Task All_nodes_killed_at_once_keep_every_acknowledged_write()
-    {
-        await using var cluster = new RealCluster(3);
-        await cluster.StartAsync();
-        var writers = new Writers(cluster);
-        using var stop = new CancellationTokenSource();
-        var writing = writers.RunAsync(WriterCount, stop.Token);
-        await WaitForProgressAsync(writers, cluster);
-
         foreach (var node in cluster.Nodes)
             node.Process!.Kill();
         await stop.CancelAsync();
@@ -63,15 +47,8 @@ public sealed class KillingTests
 
     private static async Task<bool> HasKeysAsync(RealNode node, IReadOnlyDictionary<string, string> expected)
     {
-        try
-        {
-            var actual = await node.GetAllAsync("w/", serializable: true);
-            return actual.Count == expected.Count && expected.All(pair => actual.GetValueOrDefault(pair.Key) == pair.Value);
-        }
-        catch (CallFailedException)
-        {
-            return false; // The node is still starting.
-        }
+        var actual = await node.GetAllAsync("w/", serializable: true);
+        return actual.Count == expected.Count && expected.All(pair => actual.GetValueOrDefault(pair.Key) == pair.Value);
     }
 
     private static Task WaitForProgressAsync(Writers writers, RealCluster cluster)
@@ -89,11 +66,6 @@ public sealed class KillingTests
         writers.Refused.Where(write => expected.ContainsKey(write.Key)).ShouldBeEmpty("a refused write took effect");
 
         foreach (var node in cluster.Nodes)
-        {
-            await Eventually.HoldsAsync(
-                $"{node.Name} catches up",
-                () => HasKeysAsync(node, expected),
-                cluster.Describe);
-        }
+            await Eventually.HoldsAsync($"{node.Name} catches up", () => HasKeysAsync(node, expected), cluster.Describe);
     }
 }

@@ -4,14 +4,14 @@ namespace ActorQuorum.EndToEnd.Tests.Clusters;
 
 public sealed class LeaseTests
 {
-    private const string Renewed = "keepalived with TTL(10)";
+    private const string Renewed = "keepalived with TTL(8)";
 
     [Fact]
     public async Task A_lease_outlives_the_leader_while_it_is_renewed_and_expires_afterwards()
     {
         await using var cluster = new RealCluster(3);
         await cluster.StartAsync();
-        var granted = await AqAsync(cluster, "lease", "grant", "10s");
+        var granted = await AqAsync(cluster, "lease", "grant", "8s");
         var id = granted.Split(' ')[1];
         await using var keeper = CliProcess.Start(["lease", "keep-alive", id, "--endpoints", cluster.Endpoints]);
         await keeper.WaitForOutputAsync(Renewed);

@@ -8,33 +8,32 @@ namespace ActorQuorum.EndToEnd.Tests.Clusters;
 /// <summary>A process whose heap is limited, as in a small container.</summary>
 public sealed class SmallHeapTests
 {
-    private const int HeapBytes = 200 << 20;
     private const int Writers = 32;
     private const int KeysPerTxn = 100;
 
     [Theory]
-    [InlineData(1_000_000, 1, "actorquorum.storage.disk-quota = 50MiB")]
-    [InlineData(64, KeysPerTxn, "")]
+    [InlineData(200 << 20, 1_000_000, 1, "actorquorum.storage.disk-quota = 50MiB")]
+    [InlineData(128 << 20, 64, KeysPerTxn, "")]
     public async Task A_node_with_little_memory_refuses_puts_instead_of_dying_and_starts_again(
-        int valueBytes, int keysPerTxn, string settings)
+        int heapBytes, int valueBytes, int keysPerTxn, string settings)
     {
         await using var cluster = new RealCluster(1, settings);
         var node = cluster.Nodes[0];
-        node.HeapBytes = HeapBytes;
+        node.HeapBytes = heapBytes;
         await cluster.StartAsync();
         var value = ByteString.CopyFrom(new byte[valueBytes]);
 
         // Overwrite a few keys until the total written is twice the heap size.
-        if (keysPerTxn == 1) await WriteAsync(node, value, 1, 2 * HeapBytes / valueBytes, number => number % Writers);
-        var written = await WriteAsync(node, value, keysPerTxn, HeapBytes, number => number);
-        (written * (valueBytes + 160L)).ShouldBeInRange(HeapBytes / 10, HeapBytes / 2);
+        if (keysPerTxn == 1) await WriteAsync(node, value, 1, 2 * heapBytes / valueBytes, number => number % Writers);
+        var written = await WriteAsync(node, value, keysPerTxn, heapBytes, number => number);
+        (written * (valueBytes + 160L)).ShouldBeInRange(heapBytes / 10, heapBytes / 2);
 
         await node.KillAsync();
         await cluster.StartAsync();
         await Eventually.HoldsAsync("the log is replayed", async () => await CountAsync(node) >= written);
         await CliProcess.RunAsync("del", "", "--prefix", "--endpoints", cluster.Endpoints);
         await Eventually.HoldsAsync("there is space again", async () => (await node.PutAsync("key", "value")).Header.Revision > 0);
-        (await WriteAsync(node, value, keysPerTxn, HeapBytes, number => number)).ShouldBeGreaterThan(written / 2);
+        (await WriteAsync(node, value, keysPerTxn, heapBytes, number => number)).ShouldBeGreaterThan(written / 2);
 
         await node.KillAsync();
         await cluster.StartAsync();
