@@ -53,18 +53,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task Typing_q_stops_all_nodes()
-    {
-        await using var cluster = await StartAsync();
-
-        cluster.Type("q");
-
-        (await cluster.WaitForExitAsync()).ShouldBe(0);
-        foreach (var name in (string[])["n1", "n2", "n3"]) cluster.Output.ShouldContain($"{name} stopped", customMessage: cluster.Output);
-    }
-
-    [Fact]
-    public async Task A_node_can_be_killed_and_started_again()
+    public async Task A_node_can_be_killed_and_started_again_and_q_stops_all_nodes()
     {
         await using var cluster = await StartAsync();
 
@@ -81,6 +70,16 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
                 .Contains("n2 follows", StringComparison.Ordinal),
             cluster.ToString);
         (await RequestAsync("start", "n2")).Errors.ShouldBe("aq: n2 is still running.");
+        await ShouldReportPortInUseAsync();
+
+        await Eventually.HoldsAsync("n2 serves again", () => cluster.Output.Split("n2 serving clients").Length > 2, cluster.ToString);
+        cluster.Type("q");
+
+        (await cluster.WaitForExitAsync()).ShouldBe(0);
+        foreach (var name in (string[])["n1", "n2", "n3"]) cluster.Output.ShouldContain($"{name} stopped", customMessage: cluster.Output);
+        var larger = await CliProcess.RunAsync("cluster", "--data-dir", _folder.Path, "--nodes", "5");
+        larger.ExitCode.ShouldBe(2);
+        larger.Errors.ShouldContain("already contains a cluster with 3 nodes");
     }
 
     [Fact]
@@ -91,32 +90,15 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
         refused.Errors.ShouldStartWith("aq: `aq cluster` is not running in ");
     }
 
-    [Fact]
-    public async Task A_port_in_use_is_reported_and_no_node_is_left_running()
+    private async Task ShouldReportPortInUseAsync()
     {
-        await using var first = await StartAsync();
         using var other = new ScratchFolder();
-
         var second = await CliProcess.RunAsync("cluster", "--data-dir", other.Path, "--base-port", $"{_basePort}");
-
         second.ExitCode.ShouldBe(1);
         second.Errors.ShouldContain($"port {_basePort + 1} (clients of n1) is in use");
         second.Errors.ShouldContain("--base-port");
         second.Errors.ShouldNotContain("\n");
-        if (OperatingSystem.IsLinux())
-            RunningProcesses.FindByCommandLine(other.Path).ShouldBeEmpty();
-    }
-
-    [Fact]
-    public async Task A_data_directory_with_a_different_number_of_nodes_is_refused()
-    {
-        await using (var cluster = await StartAsync())
-            cluster.Type("q");
-
-        var other = await CliProcess.RunAsync("cluster", "--data-dir", _folder.Path, "--nodes", "5");
-
-        other.ExitCode.ShouldBe(2);
-        other.Errors.ShouldContain("already contains a cluster with 3 nodes");
+        if (OperatingSystem.IsLinux()) RunningProcesses.FindByCommandLine(other.Path).ShouldBeEmpty("no node is left running");
     }
 
     private Task<CliProcess> RequestAsync(string verb, string node) =>
