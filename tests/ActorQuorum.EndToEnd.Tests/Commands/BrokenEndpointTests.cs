@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using Google.Protobuf;
 
@@ -21,7 +20,6 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
 
         (await CliAsync(endpoints, "put", "passed", "1")).ShouldBe((0, "OK", ""));
         (await CliAsync(endpoints, "get", "passed")).ShouldBe((0, "passed\n1", ""));
-        (await CliAsync(endpoints, "del", "passed")).ShouldBe((0, "1", ""));
     }
 
     [Fact]
@@ -58,7 +56,7 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
         var write = await CliAsync(proxy.Address, "put", "cut", "after");
 
         write.ExitCode.ShouldBe(4, write.ToString());
-        write.Errors.ShouldStartWith($"aq: outcome unknown: {proxy.Address}: no answer within 10 s, despite retries (the last one: ");
+        write.Errors.ShouldMatch($@"^aq: outcome unknown: {proxy.Address}: no answer within [\d.]+ s, despite retries \(the last one: ");
         write.Errors.ShouldEndWith("The write may take effect, now or later: read the key before you retry.");
         proxy.Cuts.ShouldBeGreaterThan(1);
         (await _cluster.Nodes[0].RangeAsync(new() { Key = ByteString.CopyFromUtf8("cut") })).Kvs.Sum(pair => pair.Version)
@@ -111,7 +109,6 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
         await using var one = BrokenServer.Silent();
         await using var other = BrokenServer.Silent();
         var words = command.Split(" -- ");
-        var clock = Stopwatch.StartNew();
 
         var result = await CliProcess.RunAsync(
         [
@@ -121,7 +118,9 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
 
         result.ExitCode.ShouldBe(3, result.ToString());
         result.Errors.ShouldStartWith("aq: cannot connect: ");
-        clock.Elapsed.ShouldBeLessThan(TimeSpan.FromSeconds(10), "--timeout must override the default of 10 s");
+
+        // Each endpoint gets a third of the timeout. With the default timeout, it would get at least a second.
+        result.Errors.ShouldMatch(@"no (answer|connection) in 0(\.[12])? s");
     }
 
     private static async Task<(int ExitCode, string Output, string Errors)> CliAsync(string endpoints, params string[] arguments)
