@@ -40,11 +40,9 @@ public sealed class AddressTests
         using var outerTwo = Map(two.PeerAddress, innerTwo);
         await cluster.StartAsync();
         var follower = await cluster.FollowerAsync();
+        await follower.WriteAsync("k", "v");
 
-        await Eventually.HoldsAsync(
-            "the leadership moves",
-            async () => (await CliProcess.RunAsync("member", "move-leader", follower.Name, "--endpoints", cluster.Endpoints)).ExitCode == 0,
-            cluster.Describe);
+        await CliProcess.SucceedAsync("member", "move-leader", follower.Name, "--endpoints", cluster.Endpoints);
 
         await follower.Process!.WaitForOutputAsync("→ Leader");
         var members = await CliProcess.RunAsync("members", "-o", "json", "--endpoints", cluster.Endpoints);

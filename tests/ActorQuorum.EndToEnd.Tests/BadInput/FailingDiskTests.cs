@@ -26,8 +26,9 @@ public sealed class FailingDiskTests
 
         // The NOSPACE alarm is stored in the log, so it survives the restart. It is cleared once the node detects free space.
         await Eventually.HoldsAsync(
-            "writes work again",
-            async () => (await CliProcess.RunAsync("put", "more", "value", "--endpoints", cluster.Endpoints)).ExitCode == 0);
+            "the alarm is cleared",
+            async () => !(await CliProcess.RunAsync("put", "more", "1", "--endpoints", cluster.Endpoints)).HasPrinted("space exceeded"));
+        (await node.GetAsync("more")).ShouldBe("1");
     }
 
     [Fact]

@@ -28,8 +28,8 @@ public sealed class ComposeTests
         await using var network = await ContainerNetwork.CreateAsync();
         var services = ConfigFiles.ReadYaml("compose.yaml").Single().At("services");
         var nodes = await UpAsync(network, services);
-        await nodes[0].WaitForAsync("a put succeeds", () => nodes[0].Execute("aq", "put", "greeting", "hello"));
-        await nodes[0].WaitForAsync("an administrative call succeeds", () => nodes[0].Execute("aq", "debug", "n1"));
+        await nodes[0].Execute("aq", "put", "greeting", "hello", "--timeout", "60s").ShouldSucceedAsync();
+        await nodes[0].Execute("aq", "debug", "n1", "--timeout", "60s").ShouldSucceedAsync();
         await nodes[0].WaitForAsync("the guide's command succeeds", () => nodes[0].Execute("aq", "status"));
 
         // "down" and "up" replace the containers, and give them new addresses.

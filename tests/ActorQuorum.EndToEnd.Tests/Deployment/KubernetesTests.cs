@@ -91,7 +91,7 @@ public sealed partial class KubernetesTests
             pods.Add(await StartPodAsync(network, pods.Count));
         foreach (var pod in pods) PublishName(network, pod);
         foreach (var pod in pods) await pod.WaitForAsync("it is ready", () => Probe(network, pod, "readinessProbe"));
-        await first.WaitForAsync("a put succeeds", () => first.Execute("aq", "put", "greeting", "hello"));
+        await first.Execute("aq", "put", "greeting", "hello", "--timeout", "60s").ShouldSucceedAsync();
 
         // A replaced pod has the same volume and a new address.
         await pods[2].StopAsync();

@@ -18,7 +18,8 @@ public sealed class EtcdCommandTests : IDisposable
         await using var first = founders.Start([.. Flags(1), "--name", "e1", "--snapshot-count=10000"]);
         await using var second = founders.Start([.. Flags(2), "--name", "e2"]);
         await EtcdctlAsync(1, "put", "a", "1");
-        var added = await EtcdctlAsync(2, "member", "add", "e3", $"--peer-urls={Peer(3)}");
+        await EtcdctlAsync(2, "get", "a");
+        var added = (await MemberChange.RunAsync(() => StartEtcdctl(2, "member", "add", "e3", $"--peer-urls={Peer(3)}"))).Output;
         string[] variables = [.. added.Split('\n').Where(line => line.StartsWith("ETCD_")).Select(line => line.Replace("\"", ""))];
 
         await using (var third = new WithVariables(variables).Start(Flags(3)))
@@ -45,7 +46,8 @@ public sealed class EtcdCommandTests : IDisposable
     {
         Skip.If(!RealEtcd.IsInstalled || CliProcess.Find("etcdctl") is null, RealEtcd.SkipReason);
         var (aq, file) = (new WithVariables(), Path.Combine(_folder.Path, "etcd.db"));
-        await using (var etcd = CliProcess.StartProgram("etcd", [.. Flags(2)[1..], $"--initial-cluster=default={Peer(2)}"]))
+        string[] flags = [.. Flags(2, electionTimeout: 500)[1..], $"--initial-cluster=default={Peer(2)}"];
+        await using (var etcd = CliProcess.StartProgram("etcd", flags))
         {
             await EtcdctlAsync(2, "put", "a", "1");
             await EtcdctlAsync(2, "defrag"); // Commits the put to the database that the snapshot copies.
@@ -54,7 +56,7 @@ public sealed class EtcdCommandTests : IDisposable
 
         await aq.SucceedAsync(
             "snapshot", "restore", file, "--initial-cluster-token=etcd-cluster", "--set", $"node.data-dir={_folder.Path}/1");
-        await using var node = aq.Start([.. Flags(1), "--name=cp1", $"--initial-cluster=cp1={Peer(1)}"]);
+        await using var node = aq.Start([.. Flags(1, electionTimeout: 500), "--name=cp1", $"--initial-cluster=cp1={Peer(1)}"]);
 
         (await EtcdctlAsync(1, "get", "a")).ShouldBe("a\n1");
         await node.WaitForOutputAsync("ignores --name");
@@ -106,19 +108,22 @@ public sealed class EtcdCommandTests : IDisposable
 
     private string Client(int number) => $"http://{FreePorts.Client(_port, number)}";
 
-    private string[] Flags(int number) =>
+    private string[] Flags(int number, int electionTimeout = 3000) =>
     [
         "etcd", $"--data-dir={_folder.Path}/{number}", "--listen-peer-urls", Peer(number), "--initial-advertise-peer-urls", Peer(number),
-        "--listen-client-urls", Client(number), "--advertise-client-urls", Client(number), "--election-timeout=3000",
+        "--listen-client-urls", Client(number), "--advertise-client-urls", Client(number), $"--election-timeout={electionTimeout}",
     ];
 
+    private CliProcess StartEtcdctl(int number, params string[] arguments) =>
+        CliProcess.StartProgram("etcdctl", ["--endpoints", Client(number), "--command-timeout=30s", .. arguments]);
+
+    /// <summary>Waits until the member answers a read, and then runs the command once.</summary>
     private async Task<string> EtcdctlAsync(int number, params string[] arguments)
     {
-        CliProcess? last = null;
-        string[] all = ["--endpoints", Client(number), "--command-timeout=30s", .. arguments];
+        CliProcess? probe = null;
         await Eventually.HoldsAsync(
-            $"etcdctl {arguments[0]} succeeds",
-            async () => (last = await CliProcess.RunAsync(CliProcess.StartProgram("etcdctl", all))).ExitCode == 0, () => $"{last}");
-        return last!.Output;
+            $"member {number} has a quorum",
+            async () => (probe = await CliProcess.RunAsync(StartEtcdctl(number, "get", "ready"))).ExitCode == 0, () => $"{probe}");
+        return (await StartEtcdctl(number, arguments).ShouldSucceedAsync()).Output;
     }
 }

@@ -33,12 +33,13 @@ public sealed class SourceTests : IDisposable
         foreach (var file in Directory.GetFiles(certs)) File.WriteAllText(file, File.ReadAllText(file), System.Text.Encoding.Unicode);
         await using var first = aq.Start("run");
         await first.WaitForOutputAsync("serving clients");
+        await first.WaitForOutputAsync("→ Leader");
         await aq.SucceedAsync("put", "city", "Köln");
 
         // After a typo, the command must not fall back to the default endpoints, which can be another cluster.
         var typo = new WithVariables([.. settings.Append("ELECTION__TIMOUT=2s").Select(setting => "ACTORQUORUM__" + setting)]);
         (await typo.RunAsync("health")).Errors.ShouldContain("did you mean 'election.timeout'");
-        await aq.SucceedAsync("member", "add", $"n2={FreePorts.Peer(_port, 2)},{FreePorts.Client(_port, 2)}");
+        await MemberChange.RunAsync(() => aq.Start("member", "add", $"n2={FreePorts.Peer(_port, 2)},{FreePorts.Client(_port, 2)}"));
 
         var json = _folder.Write("appsettings.json", $$"""
             {
@@ -57,7 +58,7 @@ public sealed class SourceTests : IDisposable
 
         await Eventually.HoldsAsync("n2 follows n1", () => !second.Status.Leader.IsNone, first.ToString);
         second.Status.Members.Select(member => member.Name).ShouldBe(["n1", "n2"], ignoreOrder: true);
-        using var answer = JsonDocument.Parse(await aq.SucceedAsync("get", "city", "-w", "json"));
+        using var answer = JsonDocument.Parse(await aq.SucceedAsync("get", "city", "-w", "json", "--timeout", "60s"));
         answer.RootElement.GetProperty("kvs")[0].GetProperty("value").GetBytesFromBase64().ShouldBe("Köln"u8.ToArray());
     }
 
@@ -70,6 +71,7 @@ public sealed class SourceTests : IDisposable
         await using (var node = aq.Start("run", "-c", json))
         {
             await node.WaitForOutputAsync("serving clients");
+            await node.WaitForOutputAsync("→ Leader");
             await aq.SucceedAsync("put", "a", "1", "-c", json);
             await aq.SucceedAsync("snapshot", "save", backup, "-c", json);
         }

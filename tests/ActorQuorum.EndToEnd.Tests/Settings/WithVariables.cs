@@ -10,12 +10,6 @@ internal sealed class WithVariables(params string[] variables)
 
     public Task<CliProcess> RunAsync(params string[] arguments) => CliProcess.RunAsync(Start(arguments));
 
-    /// <summary>Repeats a command until it succeeds, and returns its output.</summary>
-    public async Task<string> SucceedAsync(params string[] arguments)
-    {
-        CliProcess? last = null;
-        await Eventually.HoldsAsync(
-            $"aq {arguments[0]} succeeds", async () => (last = await RunAsync(arguments)).ExitCode == 0, () => $"{last}");
-        return last!.Output;
-    }
+    /// <summary>Runs a command once, requires it to succeed, and returns its output.</summary>
+    public async Task<string> SucceedAsync(params string[] arguments) => (await Start(arguments).ShouldSucceedAsync()).Output;
 }
