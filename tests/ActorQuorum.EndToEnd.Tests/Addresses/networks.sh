@@ -26,6 +26,8 @@ configure() { printf '%s\n' 'actorquorum { cluster.id = test, election.timeout =
 start() { : >"$1.log"; aq run -c "$1.conf" -n "$1" &>"$1.log" & pids[$1]=$!; }
 stop() { for name; do kill -9 "${pids[$name]}"; wait "${pids[$name]}" 2>/dev/null || true; done; }
 lists() { aq members -o simple --endpoints "$1" >members.log && grep -F "$2" members.log && ! grep -F //0.0.0.0 members.log; }
+put() { eventually aq get "$1"; aq put "$@" --timeout 60s; }
+change_members() { until aq member "$@" --timeout 60s &>step.log; do expect 'change is in progress'; done; }
 
 # As in a StatefulSet: all members have the same port, names appear late, and a name can still lead to another member.
 late_and_stale_names() {
@@ -47,7 +49,7 @@ late_and_stale_names() {
   printf '127.0.1.%s n%s.test\n' 1 1 2 2 3 3 >hosts
   start n3
   await n1 'Connected to member n3 at n3.test:7101 (127.0.1.3)'
-  eventually aq put greeting hello
+  put greeting hello
 }
 
 # The rule that peers need TLS depends on where the node listens, and not on what it advertises.
@@ -75,19 +77,17 @@ wildcards() {
   start n2
   await n1 'Other machines cannot dial 0.0.0.0:2391, so n1 advertises 10.0.0.1:2391'
   await n1 server.listen
-  eventually aq put greeting hello
+  put greeting hello
   fails 'Other members cannot dial 0.0.0.0:7103' aq member add n3=0.0.0.0:7103 --timeout 30s
   fails 'Other members cannot dial [::]:7102' aq member update n2 --peer '[::]:7102' --timeout 30s
 
-  # shellcheck disable=SC2317 # It is called by name.
-  add_learner() { aq member add n3=10.0.0.3:7103,0.0.0.0:2393 --learner || lists 127.0.0.1:2391 n3; }
-  eventually add_learner
+  change_members add n3=10.0.0.3:7103,0.0.0.0:2393 --learner
   eventually lists 127.0.0.1:2392 10.0.0.3:2393
   eventually lists 127.0.0.1:2392 10.0.0.1:7101
   eventually lists 127.0.0.1:2391 10.0.0.2:7102
 
   # The stored address counts, also before the node has heard from a leader.
-  eventually aq member update n2 --peer 10.0.0.2:7102
+  change_members update n2 --peer 10.0.0.2:7102
   stop n1 n2
   sed -i s/10.0.0.2:7102/10.0.0.2:7202/ n1.conf
   start n1
@@ -104,7 +104,7 @@ wildcards() {
   echo 'actorquorum.peers.dial = ["n2=10.0.0.2:7202", "n9=10.0.0.9:7101"]' >>n1.conf
   start n1
   await n1 'peers.dial lists n9, but the members are n1, n2, n3'
-  eventually aq put greeting again
+  put greeting again
 }
 
 "$1"

@@ -11,6 +11,15 @@ can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 
 steady_leader() { echo 'actorquorum.election.timeout = 2s' | tee -a "$@" >/dev/null; }
 has_no_learner() { etcdctl --endpoints 127.0.0.1:2391 member list >members && ! grep 'true$' members; }
 transfer_answers() { curl -w '%{http_code}' -X PUT "127.0.0.1:5001/accounts/ann/transfers/$2" | grep -x "$1"; }
+# Repeats a change of the members only while there is no quorum (3), no answer (4), or another change.
+when_settled() {
+  local code
+  until "$@" &>change.log; do
+    code=$?
+    ((code == 3 || code == 4)) || grep -q 'change is in progress' change.log || fail "$*"
+    ((SECONDS < 90)) || fail "timed out: $*"
+  done
+}
 
 case $page in
   README.md)
@@ -21,6 +30,7 @@ case $page in
     run 'aq get' hello
     run csharp-1 'hello, from the Leader' ;;
   CONTRIBUTING.md)
+    replace '--seed 42' '--seed 42 --duration 2'
     skip '--seeds' 'it takes minutes' ;;
   docs/start/cluster.md)
     cp hocon-1 cluster.conf
@@ -110,9 +120,9 @@ case $page in
     aq certs -c cluster.conf >step.log
     add_printed_tls_settings
     export AQ_ENDPOINTS=10.0.0.1:2391,10.0.0.2:2391 AQ_CACERT=certs/ca.crt AQ_CERT=certs/user-root.crt AQ_KEY=certs/user-root.key
-    replace 'aq member update' 'eventually aq member update'
+    replace 'aq member update' 'when_settled aq member update'
     nodes n1 n2 n3
-    eventually aq put greeting hello
+    aq put greeting hello --timeout 60s
     stop n3
     run 'member update n3'
     cat hocon-1 >>cluster.conf
@@ -159,12 +169,12 @@ case $page in
     rm -r data/n3
     start n3.conf n3 'follows|is the leader'
     eventually can_write
-    eventually aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner
+    when_settled aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner
     start n4.conf n4 'follows|is the leader'
     stop n3 n4
     rm -r data/n4
     eventually can_write
-    eventually aq member remove n4
+    when_settled aq member remove n4
     start n4.conf n4 'follows|is the leader'
     stop n1 n2 n4
     confirm 'aq recover'
