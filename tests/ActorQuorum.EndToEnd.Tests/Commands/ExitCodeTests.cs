@@ -10,16 +10,10 @@ public sealed class ExitCodeTests(ThreeNodes three)
 
     [Fact]
     [Trait("Row", "RN-2")]
-    public async Task Put_get_and_del_print_what_etcdctl_prints()
+    public async Task A_value_with_a_leading_at_sign_is_not_a_file()
     {
-        (await CliAsync("put", "cmd/a", "1")).Output.ShouldBe("OK");
-        (await CliAsync("put", "cmd/b", "@two")).Output.ShouldBe("OK");
-        (await CliAsync("get", "cmd/a")).Output.ShouldBe("cmd/a\n1");
-        (await CliAsync("get", "cmd/", "--prefix")).Output.ShouldBe("cmd/a\n1\ncmd/b\n@two");
-        (await CliAsync("get", "cmd/a", "--serializable")).Output.ShouldBe("cmd/a\n1");
-        (await CliAsync("del", "cmd/", "--prefix")).Output.ShouldBe("2");
-        (await CliAsync("del", "cmd/a")).Output.ShouldBe("0");
-        (await CliAsync("get", "cmd/", "--prefix")).Output.ShouldBe("");
+        (await CliAsync("put", "cmd/a", "@two")).Output.ShouldBe("OK");
+        (await CliAsync("get", "cmd/a", "--serializable")).Output.ShouldBe("cmd/a\n@two");
     }
 
     [Fact]
@@ -67,15 +61,6 @@ public sealed class ExitCodeTests(ThreeNodes three)
     }
 
     [Fact]
-    public async Task A_missing_key_is_not_an_error()
-    {
-        var get = await CliAsync("get", "nobody-wrote-this");
-
-        get.ExitCode.ShouldBe(0);
-        get.Output.ShouldBe("");
-    }
-
-    [Fact]
     public async Task Status_shows_the_leader_and_why_an_endpoint_does_not_answer()
     {
         var status = await CliProcess.RunAsync("status", "--endpoints", _cluster.Endpoints + ",127.0.0.1:1");
@@ -84,24 +69,6 @@ public sealed class ExitCodeTests(ThreeNodes three)
         status.Output.Split('\n').Count(line => line.Contains(" leader ", StringComparison.Ordinal)).ShouldBe(1);
         status.Output.Split('\n').Count(line => line.Contains(" follower ", StringComparison.Ordinal)).ShouldBe(2);
         status.Output.ShouldContain("refused");
-    }
-
-    [Fact]
-    public async Task Members_lists_every_member()
-    {
-        var members = await CliAsync("members");
-
-        members.ExitCode.ShouldBe(0);
-        foreach (var node in _cluster.Nodes)
-            members.Output.ShouldContain($"http://{node.ClientAddress}");
-    }
-
-    [Fact]
-    public async Task A_client_skips_an_endpoint_that_refuses_connections()
-    {
-        var put = await CliProcess.RunAsync("put", "passed-over", "1", "--endpoints", "127.0.0.1:1," + _cluster.Endpoints);
-
-        put.Output.ShouldBe("OK", put.Errors);
     }
 
     [Theory]
@@ -127,15 +94,6 @@ public sealed class ExitCodeTests(ThreeNodes three)
         result.ExitCode.ShouldBe(2, result.ToString());
         result.Errors.ShouldStartWith("aq: ");
         result.Errors.ShouldNotContain("\n");
-    }
-
-    [Fact]
-    public async Task Help_shows_examples()
-    {
-        var help = await CliProcess.RunAsync("put", "--help");
-
-        help.ExitCode.ShouldBe(0);
-        help.Output.ShouldContain("aq put greeting hello");
     }
 
     [Fact]

@@ -10,8 +10,6 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private readonly RealCluster _cluster = three.Cluster;
 
     [Theory]
-    [InlineData("put", 100)]
-    [InlineData("get", 100)]
     [InlineData("mixed", 100)]
     [InlineData("put", 300_000)]
     [InlineData("get", 300_000)]

@@ -5,13 +5,12 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
 
 public sealed class SimulateTests
 {
-    [Theory]
-    [InlineData("7")]
-    [InlineData("8")]
-    public async Task The_same_seed_gives_the_same_trace_hash_in_two_processes(string seed)
+    [Fact]
+    public async Task The_same_seed_gives_the_same_trace_hash_in_two_processes()
     {
-        var first = await CliProcess.RunAsync("simulate", "--seed", seed, "--duration", "3");
-        var second = await CliProcess.RunAsync("simulate", "--seed", seed, "--duration", "3");
+        // An even seed also changes the members.
+        var first = await CliProcess.RunAsync("simulate", "--seed", "8", "--duration", "3");
+        var second = await CliProcess.RunAsync("simulate", "--seed", "8", "--duration", "3");
 
         first.ExitCode.ShouldBe(0, first.ToString());
         Hash(first).ShouldStartWith("trace hash ");
@@ -22,16 +21,6 @@ public sealed class SimulateTests
     public void The_replay_command_of_a_constant_election_includes_the_faults() =>
         new VotingBatch(new() { Seed = 1, Nodes = 3, Duration = TimeSpan.FromSeconds(2) }, "crash", new(1, 9)).GetReplayCommand(7)
             .ShouldBe("aq simulate --protocol constant --seed 7 --nodes 3 --duration 2 --faults crash");
-
-    [Fact]
-    public async Task A_run_with_many_seeds_prints_a_summary()
-    {
-        var run = await CliProcess.RunAsync("simulate", "--seeds", "1..4", "--duration", "2", "--nodes", "3");
-
-        run.ExitCode.ShouldBe(0, run.ToString());
-        run.Output.ShouldContain("4 of 4 seeds (1..4)");
-        run.Output.ShouldContain("elections");
-    }
 
     [Theory]
     [InlineData("all", 8, true)]
@@ -58,6 +47,8 @@ public sealed class SimulateTests
         var run = await CliProcess.RunAsync("simulate", "--seeds", "1..4", "--duration", "10", "--nodes", "3", "--faults", "solo,reset");
 
         run.ExitCode.ShouldBe(0, run.ToString());
+        run.Output.ShouldContain("4 of 4 seeds (1..4)");
+        run.Output.ShouldContain("elections");
         run.Output.ShouldNotContain(" 0 resets");
         run.Output.ShouldNotContain(" 0 nodes that left their cluster");
         run.Output.ShouldContain(" 0 disks lost");
