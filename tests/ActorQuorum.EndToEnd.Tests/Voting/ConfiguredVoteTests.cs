@@ -78,7 +78,8 @@ public sealed class ConfiguredVoteTests
         await scripts.WaitForLineAsync("up 1");
         await first.KillAsync();
 
-        network.Start("A", network.Port(1), options);
+        await using var later = new VotingNetwork();
+        later.Start("A", network.Port(1), options);
 
         await scripts.WaitForLineAsync("up 2");
     }

@@ -11,16 +11,19 @@ public sealed class MastershipTests
     public async Task The_first_node_is_the_master_and_the_second_one_is_its_slave()
     {
         await using var network = new VotingNetwork();
-        var a = network.Start("A", network.Port(1));
+
+        // Long names in any script are shown in full.
+        var (first, second) = ("узел-" + new string('節', 294) + "!", "κόμβος 2");
+        var a = network.Start(first, network.Port(1));
         a.Process.CloseInput();
-        await a.WaitForMasterAsync("A");
+        await a.WaitForMasterAsync(first);
 
-        var b = network.Start("B", network.Port(2));
+        var b = network.Start(second, network.Port(2));
 
-        await b.WaitForMasterAsync("A");
-        await a.Process.WaitForOutputAsync("A added B");
+        await b.WaitForMasterAsync(first);
+        await a.Process.WaitForOutputAsync($"added {second}");
         await a.Process.WaitForOutputAsync("2 nodes connected now");
-        b.Process.Output.ShouldNotContain("B set B", customMessage: "a node has no master before an election");
+        b.Process.Output.ShouldNotContain($" set {second}", customMessage: "a node has no master before an election");
         a.Process.HasExited.ShouldBeFalse("closing standard input does not stop a node");
     }
 

@@ -114,19 +114,6 @@ public sealed class VoteBadInputTests
         node.Process.Errors.ShouldNotContain("\n");
     }
 
-    [Fact]
-    public async Task Long_non_Latin_names_are_shown_in_full()
-    {
-        await using var network = new VotingNetwork();
-        var name = "узел-" + new string('節', 294) + "!";
-        var first = network.Start(name, network.Port(1));
-        await first.WaitForMasterAsync(name);
-        var second = network.Start("κόμβος 2", network.Port(2));
-
-        await second.WaitForMasterAsync(name);
-        await first.Process.WaitForOutputAsync("added κόμβος 2");
-    }
-
     [SkippableFact]
     [Trait("Row", "QC-6")]
     public async Task Pressing_q_works_without_enter_on_a_terminal()
