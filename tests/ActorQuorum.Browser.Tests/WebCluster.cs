@@ -40,8 +40,9 @@ public sealed class WebCluster : IAsyncDisposable
         {
             Name = name, ClusterName = "web", Members = _members, DataDirectory = Path.Combine(_home.FullName, name),
 
-            // The browser keeps the processors busy, which would cause elections with the default timeout.
-            Election = new() { Timeout = TimeSpan.FromSeconds(1.5) },
+            // The browser keeps the processors busy, which would cause elections with the default timeout. A single node cannot
+            // lose its leadership, so it need not wait that long for its first election.
+            Election = new() { Timeout = TimeSpan.FromSeconds(_members.Length > 1 ? 1.5 : 0.5) },
         };
         var node = await QuorumNode.StartAsync(options);
         var server = await EtcdServer.StartAsync(
