@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
-using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.BadInput;
@@ -65,21 +64,9 @@ public sealed class HugeFrameTests(ThreeNodes three)
     {
         foreach (var node in _cluster.Nodes)
         {
-            await Eventually.HoldsAsync($"{node.Name} serves", () => ServesAsync(node, key), _cluster.Describe);
-            node.IsRunning.ShouldBeTrue(node.Process!.ToString());
-        }
-    }
-
-    private static async Task<bool> ServesAsync(RealNode node, string key)
-    {
-        try
-        {
             await node.PutAsync(key, node.Name);
-            return await node.GetAsync(key) == node.Name;
-        }
-        catch (CallFailedException e) when (e.Failure is CallFailure.Unavailable or CallFailure.NotTaken)
-        {
-            return false;
+            (await node.GetAsync(key)).ShouldBe(node.Name);
+            node.IsRunning.ShouldBeTrue(node.Process!.ToString());
         }
     }
 
