@@ -18,15 +18,15 @@ public sealed class AdviceTests
         (await put.WaitForExitAsync()).ShouldBe(0, put.ToString());
         await status.WaitForExitAsync();
         status.Output.ShouldNotContain("refused");
-        await SucceedAsync(CliProcess.Start("snapshot", "save", backup, "--endpoints", founder.ClientAddress));
+        await CliProcess.SucceedAsync("snapshot", "save", backup, "--endpoints", founder.ClientAddress);
         await founder.KillAsync();
 
-        var restored = await SucceedAsync(CliProcess.Start(
+        var restored = await CliProcess.SucceedAsync(
             "snapshot", "restore", backup, "-c", Path.Combine(cluster.Folder, "cluster.conf"), "-n", "n1",
-            "--data-dir", Path.Combine(cluster.Folder, "it's $restored")));
+            "--data-dir", Path.Combine(cluster.Folder, "it's $restored"));
         await using var node = Follow(restored.Output.Split('\n')[^1]);
         await node.WaitForOutputAsync("serving clients");
-        (await SucceedAsync(CliProcess.Start("get", "k", "--endpoints", founder.ClientAddress))).Output.ShouldBe("k\nv");
+        (await CliProcess.SucceedAsync("get", "k", "--endpoints", founder.ClientAddress)).Output.ShouldBe("k\nv");
 
         // The second member is first started as a founder, with both members in its file.
         var newcomer = cluster.CreateNewcomer();
@@ -37,19 +37,13 @@ public sealed class AdviceTests
 
         // The operator mistypes its peer address.
         var mistyped = cluster.CreateNewcomer().PeerAddress;
-        await SucceedAsync(Follow(refused.Errors.Split("Add it first: ")[1].Replace(newcomer.PeerAddress, mistyped)));
+        await Follow(refused.Errors.Split("Add it first: ")[1].Replace(newcomer.PeerAddress, mistyped)).ShouldSucceedAsync();
         refused = await CliProcess.RunAsync(newcomer.Start("--join", founder.ClientAddress));
-        await SucceedAsync(Follow(refused.Errors.Split("or run: ")[1]));
+        await Follow(refused.Errors.Split("or run: ")[1]).ShouldSucceedAsync();
         newcomer.Start("--join", founder.ClientAddress);
         await Eventually.HoldsAsync("n2 has the data", async () => await newcomer.GetAsync("k") == "v", cluster.Describe);
     }
 
     private static CliProcess Follow(string command) =>
         CliProcess.StartProgram("bash", "-c", $"PATH='{AppContext.BaseDirectory}':$PATH; exec {command}");
-
-    private static async Task<CliProcess> SucceedAsync(CliProcess process)
-    {
-        (await CliProcess.RunAsync(process)).ExitCode.ShouldBe(0, process.ToString());
-        return process;
-    }
 }

@@ -93,8 +93,7 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
     /// <summary>Replaces the ids, which depend on the ports, and the term, which varies.</summary>
     private async Task<string> CliAsync(params IEnumerable<string> arguments)
     {
-        var result = await CliProcess.RunAsync([.. arguments, "--endpoints", _cluster.Endpoints]);
-        result.ExitCode.ShouldBe(0, result.ToString());
+        var result = await CliProcess.SucceedAsync([.. arguments, "--endpoints", _cluster.Endpoints]);
         return Term().Replace(Ids().Replace(result.Output, "ID"), "\"raft_term\":T");
     }
 

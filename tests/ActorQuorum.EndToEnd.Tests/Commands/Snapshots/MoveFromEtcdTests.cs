@@ -130,10 +130,5 @@ public sealed class MoveFromEtcdTests
         return exitCode == 0 ? etcdctl.Output : etcdctl.Errors;
     }
 
-    private static async Task<string> AqAsync(params string[] arguments)
-    {
-        var aq = await CliProcess.RunAsync(arguments);
-        aq.ExitCode.ShouldBe(0, aq.ToString());
-        return aq.Output;
-    }
+    private static async Task<string> AqAsync(params string[] arguments) => (await CliProcess.SucceedAsync(arguments)).Output;
 }

@@ -97,12 +97,11 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
 
     private static async Task<JsonDocument> BenchAsync(string endpoints, params string[] arguments)
     {
-        var result = await CliProcess.RunAsync(
+        var result = await CliProcess.SucceedAsync(
         [
             "bench", .. arguments, "--seconds", "3", "--warmup", "0", "--clients", "8", "--connections", "4",
             "--keys", $"{OtherKeys}", "-o", "json", "--endpoints", endpoints,
         ]);
-        result.ExitCode.ShouldBe(0, result.ToString());
         return JsonDocument.Parse(result.Output);
     }
 }

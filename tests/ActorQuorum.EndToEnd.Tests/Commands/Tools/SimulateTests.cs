@@ -35,9 +35,8 @@ public sealed class SimulateTests
     [Fact]
     public async Task Membership_changes_are_simulated_on_request()
     {
-        var run = await CliProcess.RunAsync("simulate", "--seed", "7", "--duration", "5", "--nodes", "3", "--faults", "members");
+        var run = await CliProcess.SucceedAsync("simulate", "--seed", "7", "--duration", "5", "--nodes", "3", "--faults", "members");
 
-        run.ExitCode.ShouldBe(0, run.ToString());
         run.Output.ShouldNotContain(" 0 voter changes, 0 joins");
     }
 
