@@ -124,17 +124,15 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
             new QuorumClientOptions { Endpoints = [_server.Address, _server.Address], RequestTimeout = Eventually.Deadline });
         await client.Store.PutAsync("a", "1").InTime();
         _lossy.HasLeader = false;
-        _lossy.Errors.Enqueue(QuorumError.NoLeader);
-        _lossy.Errors.Enqueue(QuorumError.Overloaded);
+        _lossy.Errors.Enqueue(QuorumError.NoSpace);
         _lossy.BeforeError = () =>
         {
             var before = _lossy.StatusReads;
-            _lossy.BeforeError = () => Task.CompletedTask;
-            return Eventually.ShouldBeAsync(() => _lossy.StatusReads > before + 8, "the client checks the endpoints a second time");
+            return Eventually.ShouldBeAsync(() => _lossy.StatusReads > before + 8, "the client checks the endpoints again and again");
         };
 
         // After an abandoned attempt, the client could not report any error that means no effect.
-        (await GetErrorAsync(client.Store.PutAsync("a", "2"))).Error.ShouldBe(QuorumError.Overloaded);
+        (await GetErrorAsync(client.Store.PutAsync("a", "2"))).Error.ShouldBe(QuorumError.NoSpace);
     }
 
     [Fact]

@@ -52,9 +52,13 @@ public sealed class AnswerMemoryTests
         await using var rig = await OpenAsync();
         using var stalled = await StalledClient.ConnectAsync(rig.Server.Address);
         var create = new WatchRequest { CreateRequest = new() { Key = s_key, StartRevision = 2 } };
-        for (var i = 0; i < Watches; i++) await stalled.CallAsync(ServerRig.Watch, WireClient.Frame(create));
-        await Eventually.ShouldBeAsync(
-            () => _time.Waiting.Count(wait => wait == SlowClientGuard.Timeout) == Watches, "all watches wait for their client");
+
+        // One at a time: watches that load their event at the same moment would wait for memory, on a clock that stands still.
+        for (var i = 1; i <= Watches; i++)
+        {
+            await stalled.CallAsync(ServerRig.Watch, WireClient.Frame(create));
+            await Eventually.ShouldBeAsync(() => _time.Waiting.Count(wait => wait == SlowClientGuard.Timeout) == i, $"watch {i} waits");
+        }
 
         var put = new PutRequest { Key = s_key, Value = ByteString.CopyFrom(new byte[ValueBytes]) };
         (await rig.Client.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
