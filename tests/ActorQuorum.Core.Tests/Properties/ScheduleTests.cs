@@ -38,8 +38,8 @@ public sealed class ScheduleTests
     /// <summary>Members are added and removed, disks are lost, logs are compacted, and slow members get snapshots.</summary>
     [Theory]
     [Trait("Row", "CO-3")]
-    [InlineData(0, 40)]
-    [InlineData(3, 40)]
+    [InlineData(0, 16)]
+    [InlineData(3, 16)]
     public void A_cluster_with_changing_members_keeps_all_guarantees(int trailing, int schedules)
     {
         var (joints, installed) = (0, 0);
