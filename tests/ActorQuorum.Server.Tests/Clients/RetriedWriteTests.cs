@@ -123,10 +123,10 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
         using var client = new QuorumClient(
             new QuorumClientOptions { Endpoints = [_server.Address, _server.Address], RequestTimeout = Eventually.Deadline });
         await client.Store.PutAsync("a", "1").InTime();
-        _lossy.HasLeader = false;
         _lossy.Errors.Enqueue(QuorumError.NoSpace);
         _lossy.BeforeError = () =>
         {
+            _lossy.HasLeader = false;
             var before = _lossy.StatusReads;
             return Eventually.ShouldBeAsync(() => _lossy.StatusReads > before + 8, "the client checks the endpoints again and again");
         };

@@ -19,7 +19,7 @@ public sealed class OutdatedDirectoryTests : IAsyncLifetime, IDisposable
     public async Task InitializeAsync()
     {
         // Only the same leader remembers what a follower has acknowledged, so n1 must stay the leader on a busy machine too.
-        await _cluster.StartAsync("n1", change: WithTimeout(TimeSpan.FromSeconds(2)), loggers: _leaderLog);
+        await _cluster.StartAsync("n1", change: WithTimeout(TimeSpan.FromSeconds(5)), loggers: _leaderLog);
         foreach (var name in new[] { "n2", "n3" }) await _cluster.StartAsync(name, change: WithTimeout(TimeSpan.FromMinutes(10)));
         await _cluster.LeaderAsync();
         await PutEverywhereAsync("old");
