@@ -120,8 +120,9 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_write_waits_for_its_node_if_no_endpoint_has_a_leader()
     {
+        await using HangingServer proxy = new(_server.Address);
         using var client = new QuorumClient(
-            new QuorumClientOptions { Endpoints = [_server.Address, _server.Address], RequestTimeout = Eventually.Deadline });
+            new QuorumClientOptions { Endpoints = [_server.Address, proxy.Address], RequestTimeout = Eventually.Deadline });
         await client.Store.PutAsync("a", "1").InTime();
         _lossy.Errors.Enqueue(QuorumError.NoSpace);
         _lossy.BeforeError = () =>
