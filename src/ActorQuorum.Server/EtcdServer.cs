@@ -93,7 +93,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     /// </summary>
     /// <remarks>This takes at most three seconds, and ends early without a quorum. Call <see cref="StopAsync"/> afterwards.</remarks>
     /// <param name="cancellationToken">Ends the wait, without an exception.</param>
-    /// <returns>A task that completes when the calls have finished, or the wait has ended.</returns>
+    /// <returns>A task that completes when the clients have closed their connections, or the wait has ended.</returns>
     public Task DrainAsync(CancellationToken cancellationToken = default) => _shutdown.DrainAsync(cancellationToken);
 
     /// <summary>Stops listening, waits briefly for calls in progress, and closes all connections, all within a second.</summary>

@@ -11,8 +11,8 @@ namespace ActorQuorum.Cli.Clusters;
 /// <summary>Runs all nodes of a cluster on this machine, each in its own process, and merges their logs.</summary>
 internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, ClusterFiles files, bool debug)
 {
-    // How long to wait for a node to exit before killing it. Two seconds are normally enough, but not on a busy machine.
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(10);
+    // How long to wait for a node to exit before killing it. The steps of its stop may take 20 s.
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
 

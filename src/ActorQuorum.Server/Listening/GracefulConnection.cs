@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -9,7 +10,7 @@ namespace ActorQuorum.Server.Listening;
 /// closes its side while a stream is open, and some clients report the reset as an error.
 /// </summary>
 /// <remarks>Kestrel's <c>FinOnError</c> switch has the same effect, but it would apply to all servers in the process.</remarks>
-internal sealed class GracefulConnection(ConnectionContext inner, Func<bool> isDraining) : ConnectionWrapper(inner)
+internal sealed class GracefulConnection(ConnectionContext inner, PipeReader socketInput, Func<bool> isDraining) : ConnectionWrapper(inner)
 {
     public override void Abort(ConnectionAbortedException abortReason)
     {
@@ -32,7 +33,8 @@ internal sealed class GracefulConnection(ConnectionContext inner, Func<bool> isD
     /// </summary>
     private async Task WaitForClientAsync(Socket socket)
     {
-        // The transport stops reading at the client's next bytes.
+        // The transport then stops reading at the client's next bytes. With TLS, Kestrel has completed only the decrypted input.
+        await socketInput.CompleteAsync();
         await Task.Delay(Timeout.Infinite, ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {

@@ -138,14 +138,14 @@ internal sealed class SharedPort(
     private async Task DispatchAsync(ConnectionContext connection)
     {
         var isAccepted = false;
-        var closed = connection.ConnectionClosed;
+        var (closed, input) = (connection.ConnectionClosed, connection.Transport.Input);
         try
         {
             if (TryAdmit(connection) && await OpenAsync(connection) is (var opened, var isHttp2))
             {
                 connection = opened;
                 isAccepted = isHttp2
-                    ? _http2.Writer.TryWrite(new GracefulConnection(opened, () => _isDraining))
+                    ? _http2.Writer.TryWrite(new GracefulConnection(opened, input, () => _isDraining))
                     : _http1.Writer.TryWrite(opened);
             }
         }

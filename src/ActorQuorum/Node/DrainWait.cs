@@ -7,11 +7,11 @@ internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, Cancellation
 {
     public static readonly TimeSpan Period = TimeSpan.FromMilliseconds(10);
 
-    // Long enough for an election with the default timeouts.
-    private static readonly TimeSpan s_maxTimeWithoutLeader = TimeSpan.FromSeconds(1);
-
     private readonly long _startedAt = Stopwatch.GetTimestamp();
     private long _leaderSeenAt = Stopwatch.GetTimestamp();
+
+    /// <summary>The default is long enough for an election with the default timeouts.</summary>
+    public TimeSpan MaxTimeWithoutLeader { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns false if the wait ended before the condition was true.</summary>
     public async Task<bool> UntilAsync(Func<bool> condition)
@@ -21,7 +21,7 @@ internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, Cancellation
             if (!node.Status.Leader.IsNone) _leaderSeenAt = Stopwatch.GetTimestamp();
             if (cancellationToken.IsCancellationRequested || node.Completion.IsCompleted
                 || IServedNode.Of(node) is QuorumNode { ReachesQuorum: false }
-                || Stopwatch.GetElapsedTime(_leaderSeenAt) > s_maxTimeWithoutLeader || Stopwatch.GetElapsedTime(_startedAt) > timeout)
+                || Stopwatch.GetElapsedTime(_leaderSeenAt) > MaxTimeWithoutLeader || Stopwatch.GetElapsedTime(_startedAt) > timeout)
                 return false;
             await Task.Delay(Period, CancellationToken.None).ConfigureAwait(false);
         }

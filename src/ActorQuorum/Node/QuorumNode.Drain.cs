@@ -31,7 +31,7 @@ public sealed partial class QuorumNode
 
             // This node stays until it knows its successor, which may need its vote.
             _ = HandOverAsync(timeout);
-            await new DrainWait(this, timeout, cancellationToken)
+            await new DrainWait(this, timeout, cancellationToken) { MaxTimeWithoutLeader = timeout }
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(
