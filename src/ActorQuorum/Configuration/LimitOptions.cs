@@ -41,7 +41,7 @@ public sealed record LimitOptions
     /// <summary>The maximum number of messages that an actor handles in one batch, called a turn (<c>limits.turn</c>).</summary>
     public int TurnMessages { get; init; } = 1024;
 
-    /// <summary>The maximum number of queued messages per member, in each direction (<c>limits.peer-queue</c>).</summary>
+    /// <summary>The maximum number of messages from other members that wait for an actor (<c>limits.peer-queue</c>).</summary>
     public int PeerQueue { get; init; } = 4096;
 
     /// <summary>How long an idle write session is kept. Only the simulator shortens it.</summary>
