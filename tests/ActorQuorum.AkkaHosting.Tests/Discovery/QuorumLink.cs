@@ -3,14 +3,10 @@ using ActorQuorum.Commands;
 namespace ActorQuorum.AkkaHosting.Tests.Discovery;
 
 /// <summary>A connection to a node that a test can cut, and whose transactions it can delay or fail.</summary>
-internal sealed class QuorumLink(QuorumNode node) : IQuorumNode
+internal sealed class QuorumLink(QuorumNode node) : WrappedNode(node)
 {
     private volatile bool _isDown = true;
     private int _queries;
-
-    public NodeStatus Status => node.Status;
-
-    public Task Completion => node.Completion;
 
     public bool IsDown
     {
@@ -27,21 +23,21 @@ internal sealed class QuorumLink(QuorumNode node) : IQuorumNode
     /// <summary>Runs after a transaction was applied, and before the caller gets the answer.</summary>
     public Func<Task> AfterTransaction { get; set; } = () => Task.CompletedTask;
 
-    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+    public override async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
     {
         ThrowIfDown();
         var isTransaction = Command.TryDecode(command, out var kind, out _) && kind == CommandKind.Txn;
         if (isTransaction) await BeforeTransaction().WaitAsync(cancellationToken);
-        var result = await node.ProposeAsync(command, cancellationToken);
+        var result = await base.ProposeAsync(command, cancellationToken);
         if (isTransaction) await AfterTransaction().WaitAsync(cancellationToken);
         return result;
     }
 
-    public async Task<CommandResult> QueryAsync(
+    public override async Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         ThrowIfDown();
-        var answer = await node.QueryAsync(query, consistency, cancellationToken);
+        var answer = await base.QueryAsync(query, consistency, cancellationToken);
         Interlocked.Increment(ref _queries);
         return answer;
     }

@@ -1,18 +1,10 @@
 namespace ActorQuorum.AkkaHosting.Tests.Harness;
 
 /// <summary>A node that answers reads. It fails every write with the given error, or never answers it if the error is null.</summary>
-internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error, string message = "the write failed")
-    : IQuorumNode
+internal sealed class ReadOnlyNode(QuorumNode node, QuorumError? error, string message = "the write failed") : WrappedNode(node)
 {
-    public NodeStatus Status => node.Status;
-
-    public Task Completion => node.Completion;
-
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) => error is null
-        ? new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken)
-        : Task.FromException<CommandResult>(new QuorumException(error.Value, message));
-
-    public Task<CommandResult> QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-        node.QueryAsync(query, consistency, cancellationToken);
+    public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+        error is null
+            ? new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken)
+            : Task.FromException<CommandResult>(new QuorumException(error.Value, message));
 }

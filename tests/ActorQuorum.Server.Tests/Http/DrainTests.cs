@@ -72,28 +72,22 @@ public sealed class DrainTests
         }
     }
 
-    private sealed class HeldWrites(IQuorumNode node) : IQuorumNode
+    private sealed class HeldWrites(IQuorumNode node) : WrappedNode(node)
     {
         private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
         private int _count;
 
         public int Count => Volatile.Read(ref _count);
 
-        public NodeStatus Status => node.Status with { Origin = null };
-
-        public Task Completion => node.Completion;
+        public override NodeStatus Status => base.Status with { Origin = null };
 
         public void Release() => _released.SetResult();
 
-        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
+        public override async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default)
         {
             Interlocked.Increment(ref _count);
             await _released.Task.WaitAsync(cancellationToken);
-            return await node.ProposeAsync(command, cancellationToken);
+            return await base.ProposeAsync(command, cancellationToken);
         }
-
-        public Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-            node.QueryAsync(query, consistency, cancellationToken);
     }
 }

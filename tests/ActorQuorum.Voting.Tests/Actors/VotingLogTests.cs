@@ -16,7 +16,7 @@ public sealed class VotingLogTests
     private readonly ManualTime _time = new();
     private readonly VotingLog _log;
 
-    private RecordingLog Lines { get; } = new();
+    private RecordingLoggers Lines { get; } = new();
 
     public VotingLogTests() => _log = new(Lines, s_self.Name, new(_time, TimeSpan.FromSeconds(10)));
 
@@ -84,7 +84,7 @@ public sealed class VotingLogTests
 
     private static string[] CaptureLines(Action<VotingLog> write)
     {
-        var lines = new RecordingLog();
+        var lines = new RecordingLoggers();
         write(new(lines, s_self.Name, new(TimeProvider.System, TimeSpan.FromSeconds(10))));
         return [.. lines.Infos.Concat(lines.Warnings).Concat(lines.Errors).Select(line => line.Trim())];
     }

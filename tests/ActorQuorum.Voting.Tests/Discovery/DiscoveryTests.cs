@@ -14,7 +14,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
     private readonly IPEndPoint _target = new(IPAddress.Parse("127.255.255.255"), FreePort.Udp());
     private readonly List<PeerDiscovery> _started = [];
 
-    private RecordingLog Lines { get; } = new();
+    private RecordingLoggers Lines { get; } = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 

@@ -33,7 +33,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
         listening.Listen();
         var port = ((IPEndPoint)listening.LocalEndPoint!).Port;
         var withoutActors = NodeSystem.Create(
-            new() { Address = new("127.0.0.1", port), ListeningSocket = listening, Loggers = new RecordingLog() });
+            new() { Address = new("127.0.0.1", port), ListeningSocket = listening, Loggers = new RecordingLoggers() });
         await ElectWithFakePeerAsync(port);
         await withoutActors.Terminate();
     }

@@ -39,6 +39,6 @@ public sealed class TenureTests : IAsyncLifetime
         scriptLog.Length.ShouldBe(2, string.Join("\n", _network.Loggers.Lines));
         scriptLog[0].ShouldStartWith("up ");
         scriptLog[1].ShouldBe($"down {a.Status.Epoch}");
-        _network.Loggers.Lines.Count(line => line.StartsWith("A set A as new master", StringComparison.Ordinal)).ShouldBe(1);
+        _network.Loggers.Lines.Count(line => line.Contains(": A set A as new master", StringComparison.Ordinal)).ShouldBe(1);
     }
 }

@@ -7,7 +7,7 @@ internal sealed class VotingNetwork
 
     public int BroadcastPort { get; } = FreePort.Udp();
 
-    public RecordingLog Loggers { get; } = new();
+    public RecordingLoggers Loggers { get; } = new();
 
     /// <summary>Returns settings with the shortest timeouts that are still reliable on a busy machine.</summary>
     public VotingNodeOptions CreateOptions(string name) => new()

@@ -161,7 +161,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     {
         var directory = Directory.CreateTempSubdirectory("actorquorum-epoch-");
         var a = await VotingNode.StartAsync(
-            _network.CreateSlowOptions("A") with { DataDirectory = directory.FullName }, new RecordingLog());
+            _network.CreateSlowOptions("A") with { DataDirectory = directory.FullName }, new RecordingLoggers());
         var changes = CollectAsync(a);
         directory.Delete(recursive: true);
         await Should.ThrowAsync<IOException>(() => a.Completion.WaitAsync(Eventually.Deadline));

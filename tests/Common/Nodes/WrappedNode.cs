@@ -1,16 +1,16 @@
-namespace ActorQuorum.Server.Tests;
+namespace ActorQuorum.Tests.Common;
 
 /// <summary>A program's own <see cref="IQuorumNode"/>, which passes everything on to another node.</summary>
-internal sealed class WrappedNode(IQuorumNode node) : IQuorumNode
+internal class WrappedNode(IQuorumNode node) : IQuorumNode
 {
-    public NodeStatus Status => node.Status;
+    public virtual NodeStatus Status => node.Status;
 
     public Task Completion => node.Completion;
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+    public virtual Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
         node.ProposeAsync(command, cancellationToken);
 
-    public Task<CommandResult> QueryAsync(
+    public virtual Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         node.QueryAsync(query, consistency, cancellationToken);
 }
