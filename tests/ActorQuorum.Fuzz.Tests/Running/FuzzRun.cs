@@ -22,8 +22,6 @@ internal sealed class FuzzRun(FuzzTarget target, int seed, Coverage? coverage = 
 
     public long Accepted { get; private set; }
 
-    public int CorpusSize => _inputs.Count;
-
     /// <summary>The current input. Any thread can read it.</summary>
     public Attempt? Current => _current;
 

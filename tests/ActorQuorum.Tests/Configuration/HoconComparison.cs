@@ -14,8 +14,6 @@ internal static class HoconComparison
 
     public static ConfigurationException Fails(string text) => Should.Throw<ConfigurationException>(() => Read(text));
 
-    public static void ShouldRead(string hocon, string json) => ShouldBe(Read(hocon), json);
-
     public static void ShouldBe(JsonNode? actual, string json)
     {
         var expected = JsonNode.Parse(json);
