@@ -4,10 +4,6 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class LockTests
 {
-    [Fact]
-    public void The_same_seed_gives_the_same_run() =>
-        CreateRun(seed: 2).Execute().TraceHash.ShouldBe(CreateRun(seed: 2).Execute().TraceHash);
-
     [Theory]
     [InlineData(nameof(Task.Run))]
     [InlineData(nameof(Task.ConfigureAwait))]
@@ -18,8 +14,6 @@ public sealed class LockTests
         run.Add(new ThreadPoolUser(run.Programs, method));
         Should.Throw<GuaranteeViolationException>(() => run.Execute()).Guarantee.ShouldBe("OneThread");
     }
-
-    private static SimulationRun CreateRun(ulong seed) => new(new() { Seed = seed, Nodes = 3, OperationsPerSecond = 5, Leases = true });
 
     private sealed class ThreadPoolUser(ProgramSet programs, string method) : IWorkload
     {

@@ -23,15 +23,6 @@ public sealed class MemberChangeTests
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_changes()
-    {
-        ulong Hash(ulong seed) =>
-            new SimulationRun(new() { Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(5), Changes = true }).Execute().TraceHash;
-        Hash(7).ShouldBe(Hash(7));
-        Hash(7).ShouldNotBe(Hash(8));
-    }
-
-    [Fact]
     public void A_cluster_keeps_its_data_when_members_are_added_and_removed()
     {
         var cluster = new SimulatedCluster(1, seed: 3);

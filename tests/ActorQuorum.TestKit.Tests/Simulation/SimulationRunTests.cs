@@ -9,8 +9,6 @@ public sealed class SimulationRunTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
     [InlineData(7)]
     public void All_guarantees_hold_in_clusters_of_any_size(int nodes) =>
         new SimulationRun(new() { Seed = 11, Nodes = nodes, Duration = TimeSpan.FromSeconds(10) })

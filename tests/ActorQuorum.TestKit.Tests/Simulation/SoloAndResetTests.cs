@@ -1,7 +1,5 @@
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Members;
-using ActorQuorum.TestKit.Faults;
-using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -258,27 +256,6 @@ public sealed class SoloAndResetTests
 
         soloNode.Revision.ShouldBeGreaterThan(last.Revision);
         soloNode.Term.ShouldBeGreaterThan(last.Term);
-    }
-
-    [Fact]
-    public void All_guarantees_hold_while_nodes_go_solo_and_return()
-    {
-        var coverage = new CoverageCounts();
-        for (ulong seed = 1; seed <= 10 || (seed <= 50 && !IsAllReached()); seed++)
-        {
-            var run = new SimulationRun(new()
-            {
-                Seed = seed, Nodes = 3 + (int)(seed % 3), Duration = TimeSpan.FromSeconds(15),
-                Snapshots = seed % 4 < 2, Changes = seed % 2 == 0,
-                Faults = [FaultKind.Solo, FaultKind.Reset, FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.FullDisk],
-            });
-            coverage.Add(run.Execute().Coverage);
-            run.Cluster.Nodes.ShouldAllBe(node => node.SoloNode == null, "after the faults, all nodes are in the original cluster");
-        }
-
-        IsAllReached().ShouldBeTrue(coverage.ToString());
-
-        bool IsAllReached() => coverage is { Solos: > 3, AnsweredAlone: > 100 } && coverage.Resets > coverage.Solos;
     }
 
     private static void RunUntilSoloLeader(SimulatedCluster cluster, SimulatedNode soloNode) =>

@@ -50,6 +50,7 @@ public sealed class SweepTests(ITestOutputHelper output)
         var run = new SimulationRun(options);
         var counts = run.Execute().Coverage;
         counts.Commits.ShouldBeGreaterThan(0);
+        run.Cluster.Nodes.ShouldAllBe(each => each.SoloNode == null, "after the faults, all nodes are in the original cluster");
         _counts.Add(counts);
         _faults.UnionWith(run.Faults);
         _holders.Add(run.Programs.Locks.GetCounts(LockWorkload.LockName));
@@ -62,7 +63,8 @@ public sealed class SweepTests(ITestOutputHelper output)
     {
         Need(_faults.Count, Nemesis.All.Length), Need(_counts.Elections, 30), Need(_counts.StepDowns), Need(_counts.Truncations),
         Need(_counts.CrashesMidWrite), Need(_counts.PartitionsHealed), Need(_counts.CleanStops), Need(_counts.Unknown),
-        Need(_counts.Wipes), Need(_counts.DamageRefused), Need(_counts.Resets), Need(_counts.Solos), Need(_counts.Repairs),
+        Need(_counts.Wipes), Need(_counts.DamageRefused), Need(_counts.Repairs),
+        Need(_counts.Solos, 4), Need(_counts.AnsweredAlone, 101), Need(_counts.Resets - _counts.Solos),
         Need(_counts.Snapshots), Need(_counts.Installs), Need(_counts.SnapshotsCut), Need(_counts.ChunksDamaged),
         Need(_counts.ChunksMisread), Need(_compactedByClients, 7), Need(_compactedByNodes, 3),
         Need(_counts.Changes, 60), Need(_counts.JointChanges, 10), Need(_counts.JointElections, 10), Need(_counts.Joins, 10),

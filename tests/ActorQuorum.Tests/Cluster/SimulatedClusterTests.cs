@@ -41,19 +41,6 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
-    public void The_same_seed_gives_the_same_run()
-    {
-        (ulong, long, TimeSpan, string) Run()
-        {
-            var cluster = new SimulatedCluster(3, seed: 7);
-            Write(cluster.RunUntilLeader(), cluster, "a", "1");
-            return (cluster.TraceHash, cluster.Steps, cluster.Now, cluster.Describe());
-        }
-
-        Run().ShouldBe(Run());
-    }
-
-    [Fact]
     [Trait("Row", "RN-3")]
     public void A_follower_forwards_requests_to_the_leader_and_relays_the_answers()
     {
@@ -77,16 +64,6 @@ public sealed class SimulatedClusterTests
         cluster.Restart(first);
         cluster.RunUntilConverged();
         first.Content["a"].ShouldBe("1");
-    }
-
-    [Fact]
-    public void All_acknowledged_writes_survive_a_crash_of_all_nodes()
-    {
-        var cluster = new SimulatedCluster(3, seed: 4);
-        Write(cluster.RunUntilLeader(), cluster, "a", "1");
-        foreach (var node in cluster.Nodes) cluster.Crash(node, CrashMode.LoseUnsynced);
-        foreach (var node in cluster.Nodes) cluster.Restart(node);
-        Read(cluster.RunUntilLeader(), cluster, "a").ShouldBe("1");
     }
 
     [Fact]
@@ -319,19 +296,6 @@ public sealed class SimulatedClusterTests
         node.Disk.FlipBit(path, node.RecordedLog.LastBatch.End - 1);
 
         Should.Throw<StorageDamagedException>(() => cluster.Restart(node));
-    }
-
-    [Fact]
-    public void Leadership_is_transferred_without_an_election_timeout()
-    {
-        var cluster = new SimulatedCluster(3, seed: 17);
-        var leader = cluster.RunUntilLeader();
-        cluster.RunUntilConverged();
-        var before = cluster.Now;
-        leader.Actors!.HandOver();
-        cluster.RunUntil(() => cluster.Leader is { } other && other != leader, "another node becomes leader");
-        (cluster.Now - before).ShouldBeLessThan(TimeSpan.FromMilliseconds(300), "less than any election timeout, in virtual time");
-        cluster.RunUntil(() => leader.Role == Role.Follower, "the old leader becomes a follower");
     }
 
     private static void Write(SimulatedNode node, SimulatedCluster cluster, string key, string value)

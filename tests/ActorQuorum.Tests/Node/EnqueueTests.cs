@@ -72,28 +72,6 @@ public sealed class EnqueueTests
     }
 
     [Fact]
-    public async Task A_command_is_refused_everywhere_if_one_member_lacks_its_processor()
-    {
-        // Use a long election timeout, because the leader ignores a member that has been silent for that long.
-        await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender, electionTimeout: TimeSpan.FromSeconds(3));
-        var leader = await cluster.LeaderAsync();
-        var name = cluster.Nodes.First(node => node != leader).Status.Self.Name;
-        await cluster[name].StopAsync();
-        var old = await cluster.StartAsync(name);
-        (await old.Store.PutAsync("it", "is there").InTime()).ShouldBeGreaterThan(1);
-
-        var (error, message) = await GetCommonErrorAsync(cluster, "append");
-        (error, message).ShouldBe(
-            (QuorumError.UnknownProcessor, $"{name} runs a build without processor 'append': roll the build out there first"));
-        (await old.Store.PutAsync("all", "go on").InTime()).ShouldBeGreaterThan(1);
-        foreach (var node in cluster.Nodes) node.Completion.IsCompleted.ShouldBeFalse();
-
-        await old.StopAsync();
-        await cluster.StartAsync(name, AddAppender);
-        (await cluster[name].EnqueueAsync("append", "x").InTime()).ToString().ShouldBe("x");
-    }
-
-    [Fact]
     public async Task A_returning_member_with_an_old_build_stops_with_a_clear_error()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender);

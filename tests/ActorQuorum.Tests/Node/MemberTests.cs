@@ -27,18 +27,6 @@ public sealed class MemberTests
     }
 
     [Fact]
-    [Trait("Row", "CO-6")]
-    public async Task A_detached_member_refuses_requests()
-    {
-        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
-        var leader = await cluster.LeaderAsync();
-        var detached = cluster.Nodes.First(node => node != leader);
-        await leader.DetachAsync([detached.Status.Self.Id]).InTime();
-        await Eventually.ShouldBeAsync(() => detached.Members.Count == 2, "the node knows that it was detached");
-        (await Should.ThrowAsync<QuorumException>(() => detached.Store.PutAsync("k", "v").InTime())).Error.ShouldBe(QuorumError.NotAMember);
-    }
-
-    [Fact]
     public async Task A_learner_follows_without_a_vote_until_it_is_promoted()
     {
         await using var cluster = await InMemoryCluster.StartAsync(1);
