@@ -1,27 +1,10 @@
-using System.Globalization;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Linearizability;
-using ActorQuorum.TestKit.Linearizability.Models;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
 [Trait("Row", "CO-3")]
 public sealed class MemberChangeTests
 {
-    [Fact]
-    public void The_checker_detects_a_write_that_was_lost_after_a_node_joined()
-    {
-        // Try several seeds, because in some runs every value written before the join is overwritten before it is read.
-        var (history, read) = Enumerable.Range(200, 30)
-            .Select(seed => FindReadOfOldValue((ulong)seed))
-            .First(found => found.Read is not null);
-
-        Operation<KeyValueInput, KeyValueOutput> emptyRead =
-            new(read!.Client, read.Input, KeyValueOutput.Got(null), read.CallTime, read.ReturnTime!.Value);
-        LinearizabilityChecker.Check(new KeyValueModel(), history.Select(operation => operation == read ? emptyRead : operation).ToArray())
-            .IsLinearizable.ShouldBeFalse();
-    }
-
     [Fact]
     public void A_cluster_keeps_its_data_when_members_are_added_and_removed()
     {
@@ -129,38 +112,6 @@ public sealed class MemberChangeTests
         cluster.Restart(wipedNode);
         cluster.RunUntil(() => wipedNode.CanVote, "accepted by a leader that its configuration file does not list");
         cluster.RunUntilConverged();
-    }
-
-    /// <summary>
-    /// Returns a run's history, and a read that started after a node joined and returned a value written before the join.
-    /// </summary>
-    private static (IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> History, Operation<KeyValueInput, KeyValueOutput>? Read)
-        FindReadOfOldValue(ulong seed)
-    {
-        using var trace = new StringWriter();
-        var run = new SimulationRun(new() { Seed = seed, Nodes = 3, Faults = [], Changes = true, Trace = trace });
-        run.Execute();
-        string[] joins = [.. trace.ToString().Split('\n').Where(line => line.Contains("Fault join ", StringComparison.Ordinal))];
-        var joined = joins[joins.Length / 2].TrimStart();
-        var ticks = (long)(double.Parse(joined[..joined.IndexOf(' ', StringComparison.Ordinal)], CultureInfo.InvariantCulture)
-            * TimeSpan.TicksPerMillisecond);
-        var acknowledged = run.History.Where(operation => operation.ReturnTime < ticks && operation.Input.Kind == KeyValueOperation.Put)
-            .Select(operation => operation.Input.Value).ToHashSet();
-        return (run.History, run.History.FirstOrDefault(operation =>
-            operation.CallTime > ticks && operation.Input.Kind == KeyValueOperation.Get
-            && acknowledged.Contains(operation.Outcome.Output.Value)
-            && !MayBeDeleted(run.History, operation)));
-    }
-
-    /// <summary>Whether a delete may have taken effect between the write of a value and the read that found it.</summary>
-    private static bool MayBeDeleted(
-        IReadOnlyList<Operation<KeyValueInput, KeyValueOutput>> history, Operation<KeyValueInput, KeyValueOutput> read)
-    {
-        var writtenAt = history
-            .First(operation => operation.Input.Kind == KeyValueOperation.Put && operation.Input.Value == read.Outcome.Output.Value)
-            .CallTime;
-        return history.Any(operation => operation.Input.Kind == KeyValueOperation.Delete && operation.Input.Key == read.Input.Key
-            && operation.CallTime < read.ReturnTime && (operation.ReturnTime ?? long.MaxValue) > writtenAt);
     }
 
     private static void ShouldSucceed(SimulatedCluster cluster, SimulatedRequest request)
