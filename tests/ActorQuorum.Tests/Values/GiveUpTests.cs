@@ -91,7 +91,12 @@ public sealed class GiveUpTests
     public async Task A_write_that_a_running_member_has_applied_is_kept_or_discarded_everywhere(bool isAppliedAfterTheSurvey)
     {
         await using var cluster = new UncachedCluster(3);
-        await cluster.StartAllAsync(options => options.Name == "n3" ? options with { Election = new() { Priority = 0 } } : options);
+
+        // A leader that has applied the write would keep it, so n3 must not win an election, even on a busy machine.
+        await cluster.StartAllAsync(options => options.Name != "n3" ? options : options with
+        {
+            Election = new() { Priority = 0, Timeout = isAppliedAfterTheSurvey ? TimeSpan.FromMinutes(10) : options.Election.Timeout },
+        });
         var value = await cluster.PutAsync("a");
         var (ahead, others) = ("n3", s_names[..2]);
         foreach (var name in others) await cluster.ExportAsync(name);
