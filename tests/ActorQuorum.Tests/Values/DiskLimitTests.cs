@@ -52,6 +52,19 @@ public sealed class DiskLimitTests
     }
 
     [Fact]
+    public void The_limit_of_a_member_ends_when_it_returns_with_an_unlimited_disk()
+    {
+        _cluster.Restart(_follower);
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+        _cluster.Crash(_follower);
+        _follower.Disk.CapacityBytes = long.MaxValue;
+        _cluster.Restart(_follower);
+        _cluster.RunFor(TimeSpan.FromSeconds(20));
+
+        PutAtOnce(100).ShouldAllBe(put => put.Error == null);
+    }
+
+    [Fact]
     public void A_member_says_that_it_cannot_catch_up_until_its_disk_is_enlarged()
     {
         PutAtOnce(2 * CapacityBytes / ValueBytes).ShouldAllBe(put => put.Error == null);

@@ -80,6 +80,7 @@ internal sealed class DiskLimits(DutyContext context)
     /// <summary>Called once a second.</summary>
     public void Update()
     {
+        ForgetUnlimited();
         FindSmallest();
         if (_node.Disk is not { } disk) return;
         UpdateProblem(disk);
@@ -103,6 +104,17 @@ internal sealed class DiskLimits(DutyContext context)
         var (member, bytes, isSilent) = OwnBytes <= _others.Bytes ? (_node.Self, OwnBytes, false) : _others;
         return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} has room for {bytes}; "
             + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
+    }
+
+    /// <summary>A member without a limit reports none. So a report ends if its member stays connected, and sends no other.</summary>
+    private void ForgetUnlimited()
+    {
+        foreach (var (member, report) in _reports.ToList())
+        {
+            if (_node.GetSupportedLevel(member) is null) _reports[member] = report with { DownAt = context.Now };
+            else if (context.Now - report.ReceivedAt > s_reportLifetime && context.Now - report.DownAt > s_reportLifetime)
+                _reports.Remove(member);
+        }
     }
 
     private void FindSmallest()
@@ -133,5 +145,5 @@ internal sealed class DiskLimits(DutyContext context)
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));
     }
 
-    private readonly record struct Report(long Bytes, long? HighestBytes, TimeSpan ReceivedAt);
+    private readonly record struct Report(long Bytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
 }
