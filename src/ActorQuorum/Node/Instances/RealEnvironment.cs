@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// What the actors of a node run on outside the simulator: their own actor system, disk threads, and the connections to the other members.
+/// The environment of real actors: their own actor system, disk threads, and the connections to the other members.
 /// Raft and the constant election both use it.
 /// </summary>
 internal sealed class RealEnvironment : IAsyncDisposable
