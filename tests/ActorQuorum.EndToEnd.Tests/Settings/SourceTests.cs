@@ -111,6 +111,18 @@ public sealed class SourceTests : IDisposable
         Directory.Exists($"{_folder.Path}/data").ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData("0.0.0.0:1", true)]
+    [InlineData("127.0.0.1:1", false)]
+    public async Task Config_check_warns_about_an_open_address_of_the_constant_election(string listen, bool isOpen)
+    {
+        var check = await CliProcess.RunAsync(
+            "config", "check", "-c", WriteAppSettings(), "--set", "election.protocol=constant", "--set", $"discovery.listen={listen}");
+
+        check.ExitCode.ShouldBe(0, check.ToString());
+        check.Errors.Contains($"peers need TLS at {listen}", StringComparison.Ordinal).ShouldBe(isOpen, check.ToString());
+    }
+
     private string WriteAppSettings() => _folder.Write("appsettings.json", $$"""
         { "AllowedHosts": "*", "ActorQuorum": {
           "Node": { "Name": "n1", "DataDir": "{{_folder.Path}}/data" },

@@ -41,7 +41,9 @@ internal static class ConfigCommand
     /// <summary>Names are not resolved, because the configuration may be meant for another machine.</summary>
     private static string? FindOpenPeerAddress(NodeOptions options)
     {
-        var address = options.PeerListenAddress ?? options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
+        var address = options.Election.Protocol == ElectionProtocol.Constant
+            ? options.Discovery.Listen
+            : options.PeerListenAddress ?? options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
         if (address is null || options.HasInsecurePeers || AkkaSection.HasTls(options.Akka)) return null;
         var host = HostAndPort.Parse(address).Host;
         return host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)) ? null : address;
