@@ -6,6 +6,13 @@ public sealed class ClusterPicturesTests(Browser browser)
 {
     private const int Writers = 4;
 
+    private const string ButtonsFit = """
+        [...document.querySelectorAll('.members button')].map(button => {
+          const [inner, outer] = [button, button.closest('.wide')].map(element => element.getBoundingClientRect());
+          return inner.left > outer.left - 1 && inner.right < outer.right + 1;
+        })
+        """;
+
     [SkippableFact]
     public async Task The_pictures_of_the_cluster_are_small()
     {
@@ -27,6 +34,7 @@ public sealed class ClusterPicturesTests(Browser browser)
         // The charts take minutes to fill, which only the documentation needs.
         if (Pictures.AreSaved)
             await page.WaitForFunctionAsync("document.querySelector('.plot').ariaValueMax >= 9", null, new() { Timeout = 0 });
+        (await page.EvaluateAsync<bool[]>(ButtonsFit)).Distinct().ShouldBe([true], "each button of a member lies inside the table's box");
         await Pictures.TakeAsync(page, "cluster", isWholePage: true);
         await Pictures.TakeDarkAsync(page, "cluster-dark");
         await Pictures.TakeOnPhoneAsync(page, "cluster-phone");
