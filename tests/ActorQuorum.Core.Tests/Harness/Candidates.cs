@@ -1,3 +1,5 @@
+using ActorQuorum.Core.Raft;
+
 namespace ActorQuorum.Core.Tests.Harness;
 
 /// <summary>
@@ -33,6 +35,14 @@ internal static class Candidates
         node.Role.ShouldBe(Role.Leader);
         node.Sync();
         node.Cluster.Drop(m => m.From == node.Id);
+    }
+
+    /// <summary>Creates a cluster, and returns its first member as a settled leader.</summary>
+    public static CoreNode SettledLeader(int members, Func<RaftOptions, RaftOptions>? configure = null)
+    {
+        var node = CoreCluster.Of(members, configure)[1];
+        MakeSettledLeader(node);
+        return node;
     }
 
     /// <summary>Makes the node the leader, and has all followers acknowledge its first entry.</summary>

@@ -51,7 +51,8 @@ public sealed class LimitTests
 
     [Fact]
     [Trait("Row", "QC-5")]
-    public void A_member_that_moved_to_another_formation_is_not_forgotten()
+    [Trait("Row", "QC-11")]
+    public void A_member_that_moved_to_another_formation_is_logged_once_and_not_forgotten()
     {
         var node = Limited();
         node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), A, B, C));
@@ -66,6 +67,7 @@ public sealed class LimitTests
             HearMaster();
             node.Receive(C, InOtherFormation);
         });
+        node.Events.OfType<MemberLeft>().ShouldBe([new MemberLeft(C, new(500, 1))]);
         node.Run(32, HearMaster);
         node.Core.Roster.Contains(C.Id).ShouldBeTrue();
         node.Core.Others.Select(other => other.Member).ShouldContain(C, "otherwise it would count as a member again");

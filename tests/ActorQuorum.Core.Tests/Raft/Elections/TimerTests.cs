@@ -7,10 +7,9 @@ namespace ActorQuorum.Core.Tests.Raft.Elections;
 public sealed class TimerTests
 {
     [Fact]
-    public void The_rate_of_heartbeats_does_not_depend_on_the_length_of_a_tick()
+    public void A_leader_sends_one_heartbeat_per_interval_whatever_the_length_of_a_tick()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Cluster.Drop();
         var tick = CoreCluster.Heartbeat * 0.6;
         for (var ticks = 0; ticks < 10; ticks++)
@@ -60,8 +59,7 @@ public sealed class TimerTests
     [Fact]
     public void A_paused_leader_reads_the_replies_from_its_followers_before_it_steps_down()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Cluster.Now += Pause;
         node.Tick();
         node.Role.ShouldBe(Role.Leader);
@@ -74,8 +72,7 @@ public sealed class TimerTests
     [Fact]
     public void A_paused_leader_without_replies_steps_down()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Cluster.Now += Pause;
         node.Cluster.Advance(CoreCluster.Timeout + CoreCluster.TickTime, node);
         node.Role.ShouldBe(Role.Follower);
@@ -112,8 +109,7 @@ public sealed class TimerTests
     [Fact]
     public void A_leader_with_repeated_pauses_and_no_replies_steps_down()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         for (var stall = 0; stall < 10; stall++)
         {
             node.Cluster.Now += CoreCluster.Timeout - CoreCluster.TickTime;
@@ -122,15 +118,6 @@ public sealed class TimerTests
         }
 
         node.Role.ShouldNotBe(Role.Leader);
-    }
-
-    [Fact]
-    public void A_leader_sends_one_heartbeat_per_interval()
-    {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
-        node.Cluster.Advance(TimeSpan.FromMilliseconds(250), node);
-        node.Peer(2).Take().OfType<Heartbeat>().Count().ShouldBe(5);
     }
 
     private static void LateTicks(CoreNode node)

@@ -27,8 +27,7 @@ public sealed class TransferTests
     [Fact]
     public void The_follower_with_the_longest_log_gets_the_missing_entries_and_takes_over()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Propose(1);
         node.Propose(2);
         node.Sync();
@@ -45,8 +44,7 @@ public sealed class TransferTests
     [Fact]
     public void The_requested_successor_is_chosen_even_if_another_log_is_longer()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Propose(1);
         node.Sync();
         node.Receive(node.Peer(3).Acknowledges(1, 2));
@@ -60,8 +58,7 @@ public sealed class TransferTests
     [Fact]
     public void A_leader_refuses_proposals_during_a_transfer()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Turn(HandOver.Instance);
         node.Propose(1);
         node.Refused.ShouldBe([1]);
@@ -120,8 +117,7 @@ public sealed class TransferTests
     [Fact]
     public void Silent_followers_and_those_that_cannot_vote_are_not_chosen()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Receive(node.Peer(2).Confirms(1, 0, canVote: false));
         node.Cluster.Now += CoreCluster.Timeout;
         node.Turn(HandOver.Instance);

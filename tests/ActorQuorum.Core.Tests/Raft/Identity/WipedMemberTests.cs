@@ -33,8 +33,7 @@ public sealed class WipedMemberTests
     [Fact]
     public void A_learner_with_a_new_disk_is_promoted_after_the_cluster_has_accepted_the_disk()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Change(7, Learn(4));
         Commit(node);
         var (lost, found) = (node.Peer(4) with { Incarnation = 4000 }, node.Peer(4) with { Incarnation = 4001 });
@@ -95,8 +94,7 @@ public sealed class WipedMemberTests
     [Fact]
     public void No_new_disk_is_accepted_during_joint_consensus()
     {
-        var node = CoreCluster.Of(5)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(5);
         Beat(node);
         node.Change(7, Detach(5));
         node.Receive((node.Peer(3) with { Incarnation = 3001 }).Introduces(FoundingPhase.Gathering));
@@ -301,8 +299,7 @@ public sealed class WipedMemberTests
     [Fact]
     public void Replies_from_another_session_are_ignored()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Change(7, Learn(4));
         Commit(node);
         var member = node.Peer(4) with { Incarnation = 4000 };

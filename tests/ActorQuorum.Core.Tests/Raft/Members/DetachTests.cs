@@ -123,30 +123,17 @@ public sealed class DetachTests
     [Fact]
     public void The_higher_term_of_a_detached_member_does_not_depose_the_leader()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
-        node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
-        node.Change(7, Detach(3));
-        node.Sync();
-        node.Receive(node.Peer(2).Acknowledges(1, 2));
-        GetVoters(node).ShouldBe([1, 2]);
-        node.Receive(node.Peer(3).Confirms(9, 0), node.Peer(3).AsksVote(9, 9, 9), node.Peer(3).Acknowledges(9, 0));
-        node.Role.ShouldBe(Role.Leader);
-        node.Term.ShouldBe(1);
-    }
-
-    [Fact]
-    public void A_late_reply_from_a_detached_member_does_not_depose_the_leader()
-    {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         node.Change(7, Detach(3));
         node.Sync();
         node.Receive(node.Peer(2).Acknowledges(1, 2));
         GetVoters(node).ShouldBe([1, 2]);
         node.Receive(node.Peer(3).Votes(9, isGranted: false, requestTerm: 1));
-        (node.Role, node.Term).ShouldBe((Role.Leader, 1));
+        (node.Role, node.Term).ShouldBe((Role.Leader, 1), "a late reply to a request for its vote is ignored");
+        node.Receive(node.Peer(3).Confirms(9, 0), node.Peer(3).AsksVote(9, 9, 9), node.Peer(3).Acknowledges(9, 0));
+        node.Role.ShouldBe(Role.Leader);
+        node.Term.ShouldBe(1);
     }
 
     [Fact]
@@ -163,8 +150,7 @@ public sealed class DetachTests
     /// <summary>The chosen successor replies to heartbeats but never takes over, so the handover times out.</summary>
     private static CoreNode LeaderThatRemovesItself()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Receive(node.Peer(2).Confirms(1, 0), node.Peer(3).Confirms(1, 0));
         node.Change(7, Detach(1));
         node.Core.Membership.IsJoint.ShouldBeFalse("it waits for its successor");

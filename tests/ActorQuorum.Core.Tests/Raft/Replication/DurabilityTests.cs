@@ -33,28 +33,9 @@ public sealed class DurabilityTests
     }
 
     [Fact]
-    public void Durable_entries_are_acknowledged_immediately()
-    {
-        var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
-        node.Receive(node.Peer(2).Appends(1, 1, 1, [1]));
-        node.Disk.ShouldBeEmpty();
-        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(2);
-    }
-
-    [Fact]
-    public void A_refusal_is_sent_immediately()
-    {
-        var node = CoreCluster.Of(3, _ => [1], _ => 1)[1];
-        node.Receive(node.Peer(2).Appends(1, 9, 1, []));
-        node.Disk.ShouldBeEmpty();
-        node.Peer(2).Take<AppendEntriesReply>().IsSuccess.ShouldBeFalse();
-    }
-
-    [Fact]
     public void The_leaders_own_copy_counts_only_once_it_is_durable()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Propose(1);
         node.Receive(node.Peer(2).Acknowledges(1, 2));
         node.CommitIndex.ShouldBe(1, "only one follower has the entry, and the leader is still writing");
@@ -65,8 +46,7 @@ public sealed class DurabilityTests
     [Fact]
     public void An_entry_can_be_committed_but_not_applied_before_it_is_durable_on_the_leader()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Applied.Count.ShouldBe(1);
         node.Propose(1);
         node.Receive(node.Peer(2).Acknowledges(1, 2));

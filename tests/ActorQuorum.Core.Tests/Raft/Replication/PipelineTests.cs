@@ -7,27 +7,18 @@ namespace ActorQuorum.Core.Tests.Raft.Replication;
 public sealed class PipelineTests
 {
     [Fact]
-    public void Each_follower_gets_one_append_per_turn()
+    public void Each_follower_gets_one_append_per_turn_before_it_is_durable_on_the_leader()
     {
-        var node = SettledLeader();
+        var node = Candidates.SettledLeader(3);
         node.Propose(1, 2, 3, 4, 5);
         foreach (var number in new[] { 2, 3 }) node.Peer(number).Take<AppendEntries>().Entries.Length.ShouldBe(5);
         node.Disk.ShouldHaveSingleItem().Entries.Length.ShouldBe(5);
     }
 
     [Fact]
-    public void Appends_are_sent_before_they_are_durable_on_the_leader()
-    {
-        var node = SettledLeader();
-        node.Propose(1);
-        node.Disk.Count.ShouldBe(1);
-        node.Peer(2).Take<AppendEntries>().Entries.ShouldHaveSingleItem().Index.ShouldBe(2);
-    }
-
-    [Fact]
     public void The_next_append_does_not_wait_for_the_previous_reply()
     {
-        var node = SettledLeader();
+        var node = Candidates.SettledLeader(3);
         for (var id = 1; id <= 3; id++) node.Propose(id);
         var appends = node.Peer(2).Take().Cast<AppendEntries>().ToList();
         appends.Select(a => a.PreviousIndex).ShouldBe([1, 2, 3]);
@@ -37,7 +28,7 @@ public sealed class PipelineTests
     [Fact]
     public void The_number_of_appends_in_flight_is_limited()
     {
-        var node = SettledLeader(o => o with { AppendWindow = 3 });
+        var node = Candidates.SettledLeader(3, o => o with { AppendWindow = 3 });
         for (var id = 1; id <= 10; id++) node.Propose(id);
         node.Peer(2).Take().Count.ShouldBe(3);
         node.Receive(node.Peer(2).Acknowledges(1, 2));
@@ -52,7 +43,7 @@ public sealed class PipelineTests
     public void The_entries_in_flight_are_limited_in_size()
     {
         var size = Logs.CreateEntry(1, 1).SizeBytes;
-        var node = SettledLeader(o => o with { AppendSizeBytes = size, AppendWindowBytes = size * 2 });
+        var node = Candidates.SettledLeader(3, o => o with { AppendSizeBytes = size, AppendWindowBytes = size * 2 });
         node.Propose(1, 2, 3, 4, 5);
         node.Peer(2).Take().Count.ShouldBe(2);
         node.Receive(node.Peer(2).Acknowledges(1, 2));
@@ -64,7 +55,7 @@ public sealed class PipelineTests
     public void A_batch_is_limited_in_size_but_has_at_least_one_entry()
     {
         var size = Logs.CreateEntry(1, 1).SizeBytes;
-        var node = SettledLeader(o => o with { AppendSizeBytes = size * 2 });
+        var node = Candidates.SettledLeader(3, o => o with { AppendSizeBytes = size * 2 });
         node.Propose(1, 2, 3, 4, 5);
         node.Peer(2).Take().Cast<AppendEntries>().Select(a => a.Entries.Length).ShouldBe([2, 2, 1]);
         node.Turn(new Propose(6, new byte[size * 9]));
@@ -135,7 +126,7 @@ public sealed class PipelineTests
     [Fact]
     public void Late_acknowledgements_do_not_cause_retransmissions()
     {
-        var node = SettledLeader();
+        var node = Candidates.SettledLeader(3);
         node.Propose(1, 2, 3);
         node.Peer(2).Take();
         var probes = new List<AppendEntries>();
@@ -154,7 +145,7 @@ public sealed class PipelineTests
     [Fact]
     public void After_a_lost_connection_the_leader_resumes_from_the_match_index()
     {
-        var node = SettledLeader();
+        var node = Candidates.SettledLeader(3);
         node.Propose(1);
         node.Propose(2);
         node.Peer(2).Take();
@@ -170,8 +161,7 @@ public sealed class PipelineTests
     [Fact]
     public void A_silent_follower_gets_no_entries()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         for (var beat = 0; beat < 10; beat++)
         {
             node.Cluster.Advance(CoreCluster.Heartbeat, node);
@@ -187,17 +177,10 @@ public sealed class PipelineTests
     [Fact]
     public void Up_to_date_followers_share_one_batch()
     {
-        var node = SettledLeader();
+        var node = Candidates.SettledLeader(3);
         node.Propose(1, 2);
         var appends = node.Cluster.Sent<AppendEntries>().ToList();
         appends.Count.ShouldBe(2);
         (appends[0].Entries == appends[1].Entries).ShouldBeTrue("the entries are copied only once");
-    }
-
-    private static CoreNode SettledLeader(Func<RaftOptions, RaftOptions>? configure = null)
-    {
-        var node = CoreCluster.Of(3, configure)[1];
-        Candidates.MakeSettledLeader(node);
-        return node;
     }
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Tests.Harness;
+using static ActorQuorum.Core.Tests.Harness.Candidates;
 
 namespace ActorQuorum.Core.Tests.Raft.Replication;
 
@@ -177,12 +178,5 @@ public sealed class ReadTests
         cluster.Elect(1);
         cluster[1].Read(1);
         cluster[1].Reads.ShouldHaveSingleItem().Index.ShouldBe(1);
-    }
-
-    private static CoreNode SettledLeader(int members)
-    {
-        var node = CoreCluster.Of(members)[1];
-        Candidates.MakeSettledLeader(node);
-        return node;
     }
 }

@@ -20,7 +20,7 @@ public sealed class ReplicationTests
     [Theory]
     [InlineData(3, 1, "a gap")]
     [InlineData(2, 2, "another term at the previous index")]
-    public void Entries_after_a_missing_one_are_refused(long previousIndex, long previousTerm, string scenario)
+    public void Entries_after_a_missing_one_are_refused_immediately(long previousIndex, long previousTerm, string scenario)
     {
         var node = CoreCluster.Of(3, _ => [1, 1], _ => 2)[1];
         node.Receive(node.Peer(2).Appends(2, previousIndex, previousTerm, [2]));
@@ -44,12 +44,13 @@ public sealed class ReplicationTests
     }
 
     [Fact]
-    public void Existing_entries_are_kept()
+    public void Existing_entries_are_kept_and_acknowledged_immediately()
     {
-        var node = CoreCluster.Of(3, _ => [1, 1, 1, 1])[1];
+        var node = CoreCluster.Of(3, _ => [1, 1, 1, 1], _ => 1)[1];
         node.Receive(node.Peer(2).Appends(1, 1, 1, [1]));
         node.LogTerms.ShouldBe([1, 1, 1, 1], "a late AppendEntries does not shorten the log");
         node.Disk.ShouldBeEmpty();
+        node.Peer(2).Take<AppendEntriesReply>().MatchIndex.ShouldBe(2);
     }
 
     [Fact]
@@ -132,8 +133,7 @@ public sealed class ReplicationTests
     [Fact]
     public void A_proposal_gets_its_index_and_term()
     {
-        var node = CoreCluster.Of(3)[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3);
         node.Propose(7, 8);
         node.Accepted.ShouldBe([new(7, 2, 1), new(8, 3, 1)]);
     }

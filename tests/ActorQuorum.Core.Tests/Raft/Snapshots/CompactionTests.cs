@@ -45,8 +45,7 @@ public sealed class CompactionTests
     public void Kept_entries_are_limited_in_number_and_size(int entries, long sizeBytes, long baseIndex)
     {
         s_entryBytes.ShouldBe(40);
-        var node = CoreCluster.Of(3, o => o with { TrailingEntries = entries, TrailingSizeBytes = sizeBytes })[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3, o => o with { TrailingEntries = entries, TrailingSizeBytes = sizeBytes });
         Write(node, 1, 2, 3, 4, 5, 6, 7, 8);
         node.TakeSnapshot();
         node.Core.Log.BaseIndex.ShouldBe(baseIndex);
@@ -68,8 +67,7 @@ public sealed class CompactionTests
     [Fact]
     public void Low_retention_limits_for_transfers_do_not_reduce_the_trailing_entries()
     {
-        var node = CoreCluster.Of(3, o => o with { TrailingEntries = 5, HeldEntries = 1, HeldSizeBytes = 1 })[1];
-        Candidates.MakeSettledLeader(node);
+        var node = Candidates.SettledLeader(3, o => o with { TrailingEntries = 5, HeldEntries = 1, HeldSizeBytes = 1 });
         Write(node, 1, 2, 3, 4, 5, 6, 7, 8);
         node.TakeSnapshot();
         node.Core.Log.BaseIndex.ShouldBe(4);
