@@ -23,13 +23,6 @@ public sealed class EtcdServerTests
             + "Stop it, or change cluster.members.NAME.client.");
     }
 
-    [Fact]
-    public async Task An_address_of_another_machine_is_refused()
-    {
-        var error = await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), "192.0.2.1:2379"));
-        error.Message.ShouldStartWith("Cannot listen on the client address 192.0.2.1:2379: ");
-    }
-
     [Theory]
     [InlineData("")]
     [InlineData("2379")]
@@ -54,6 +47,7 @@ public sealed class EtcdServerTests
         await using var node = await QuorumNode.StartAsync(options);
         await using var server = await EtcdServer.StartAsync(node, options, NullLoggerFactory.Instance, CancellationToken.None);
         server.Address.ShouldMatch("^127.0.0.1:[1-9]");
+        await node.Store.PutAsync("greeting", "hello");
     }
 
     [Fact]

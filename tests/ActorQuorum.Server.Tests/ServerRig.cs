@@ -1,10 +1,11 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Server.Tests.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Server.Tests;
 
-/// <summary>A server for a fake node on a free port, with a client.</summary>
+/// <summary>A server for a fake node on a free port, with a client for each protocol.</summary>
 internal sealed class ServerRig : IAsyncDisposable
 {
     public const string Range = "/etcdserverpb.KV/Range";
@@ -22,6 +23,7 @@ internal sealed class ServerRig : IAsyncDisposable
         Node = node;
         Server = server;
         Client = new WireClient(server.Address);
+        Json = new JsonClient(server.Address);
     }
 
     public FakeNode Node { get; }
@@ -29,6 +31,8 @@ internal sealed class ServerRig : IAsyncDisposable
     public EtcdServer Server { get; }
 
     public WireClient Client { get; }
+
+    public JsonClient Json { get; }
 
     public static async Task<ServerRig> OpenAsync(
         LimitOptions? limits = null, TimeProvider? time = null, ServerOptions? server = null, string address = "127.0.0.1:0")
@@ -47,6 +51,7 @@ internal sealed class ServerRig : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Client.Dispose();
+        Json.Dispose();
         await Server.DisposeAsync();
     }
 }

@@ -1,12 +1,10 @@
 using System.Net;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.StateMachine.Auth.Stored;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -85,9 +83,9 @@ public sealed class AdministrationTests
     [Fact]
     public async Task With_users_only_root_can_send_administrative_calls()
     {
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "root", Secret = ByteString.CopyFrom(1) });
-        await ChangeAsync(new() { Kind = Kind.GrantRole, User = "root", Role = "root" });
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.AddUser, User = "root", Secret = ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.GrantRole, User = "root", Role = "root" });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = ByteString.CopyFrom(1) });
         var token = _access.Tokens.Issue(_access.State, _access.State.Users["root"]);
 
         _access.Check(null, Call("/actorquorum.v1.Solo/Reset", RemoteAddress, token));
@@ -137,7 +135,4 @@ public sealed class AdministrationTests
         if (token is not null) http.Request.Headers.Authorization = token;
         return new(http, method, DateTime.MaxValue, CancellationToken.None);
     }
-
-    private async Task ChangeAsync(AuthChange change) =>
-        (await _node.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process))).Error.ShouldBeNull();
 }

@@ -4,7 +4,6 @@ using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Grpc.Core;
@@ -29,9 +28,9 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
 
     public async Task InitializeAsync()
     {
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "root", Secret = ByteString.CopyFrom(1) });
-        await ChangeAsync(new() { Kind = Kind.GrantRole, User = "root", Role = "root" });
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "alice", Secret = ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.AddUser, User = "root", Secret = ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.GrantRole, User = "root", Role = "root" });
+        await _node.ChangeAsync(new() { Kind = Kind.AddUser, User = "alice", Secret = ByteString.CopyFrom(1) });
     }
 
     public Task DisposeAsync() => Task.CompletedTask;
@@ -52,7 +51,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     public async Task A_call_needs_root_unless_its_service_checks_permissions_itself(string method, string anonymous, string user)
     {
         (Check(method, null, "")).ShouldBe("", "authentication is disabled");
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         (Check(method, null, "")).ShouldBe(anonymous);
         (Check(method, null, "alice")).ShouldBe(user);
         (Check(method, null, "root")).ShouldBe("");
@@ -61,14 +60,14 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Every_client_can_log_in()
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         Check("/etcdserverpb.Auth/Authenticate", new AuthenticateRequest(), "").ShouldBe("");
     }
 
     [Fact]
     public async Task Every_user_can_read_status_and_alarms()
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         (Check("/etcdserverpb.Maintenance/Status", new StatusRequest(), "")).ShouldBe(NoUser);
         (Check("/etcdserverpb.Maintenance/Status", new StatusRequest(), "alice")).ShouldBe("");
         (Check("/etcdserverpb.Maintenance/Alarm", new AlarmRequest(), "alice")).ShouldBe("");
@@ -83,7 +82,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [InlineData("grpc-metadata-token", "")]
     public async Task A_token_is_found_in_every_header_that_clients_use(string header, string prefix)
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         _access.GetCaller(Context("/", header, prefix + IssueToken("alice"))).User.ShouldBe("alice");
         Should.Throw<RpcException>(() => _access.GetCaller(Context("/", header, prefix + "x"))).Status
             .ShouldBe(new Status(StatusCode.Unauthenticated, "etcdserver: invalid auth token"));
@@ -92,7 +91,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_certificate_identifies_the_user_unless_there_is_a_token()
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var anonymous = Context("/");
         anonymous.GetHttpContext().Features.Set(new CertificateUser("alice"));
         _access.GetCaller(anonymous).ShouldBe(_access.State.Users["alice"].ToCaller());
@@ -108,11 +107,11 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Calls_from_deleted_users_are_logged_once_per_user()
     {
-        await ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n", Secret = ByteString.CopyFrom(1) });
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.AddUser, User = "bob\n", Secret = ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var (alice, bob) = (IssueToken("alice"), IssueToken("bob\n"));
-        await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
-        await ChangeAsync(new() { Kind = Kind.DeleteUser, User = "bob\n" });
+        await _node.ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
+        await _node.ChangeAsync(new() { Kind = Kind.DeleteUser, User = "bob\n" });
         void Call(string token) => Should.Throw<RpcException>(() => _access.GetCaller(Context("/", "authorization", token)))
             .StatusCode.ShouldBe(StatusCode.Unauthenticated);
         for (var i = 0; i < 100; i++) Call(alice);
@@ -130,7 +129,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Unknown_users_do_not_fill_the_log()
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         for (var i = 0; i < 1000; i++)
         {
             var call = Context("/");
@@ -146,7 +145,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [InlineData("grpc-metadata-a!b")]
     public async Task A_header_name_that_is_invalid_in_gRPC_is_ignored(string name)
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         _access.GetCaller(Context("/", name, "1")).ShouldBe(default);
     }
 
@@ -154,8 +153,8 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     public async Task Users_can_log_in_without_a_leader()
     {
         var hash = Google.Protobuf.ByteString.CopyFrom(PasswordHash.Create("apple"));
-        await ChangeAsync(new() { Kind = Kind.SetPassword, User = "alice", Secret = hash });
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.SetPassword, User = "alice", Secret = hash });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         _node.Leader = default;
         _node.Failure = new QuorumException(QuorumError.NoLeader, "no leader");
         var passwords = new PasswordQueue();
@@ -170,7 +169,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Only_root_can_change_the_membership()
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var service = new ClusterService(_node, _access);
         foreach (var (user, error) in new[] { ("", NoUser), ("alice", Denied) })
             (await Should.ThrowAsync<RpcException>(() => service.MemberRemove(new() { ID = 0xB2 }, As(user))))
@@ -184,10 +183,11 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     {
         KeyInterval granted = new("b"u8.ToArray(), "d"u8.ToArray()), more = new("b"u8.ToArray(), "e"u8.ToArray());
         _access.CheckRead(As(""), more).ShouldBeNull("authentication is disabled");
-        await ChangeAsync(new() { Kind = Kind.AddRole, Role = "shop" });
-        await ChangeAsync(new() { Kind = Kind.GrantPermission, Role = "shop", Permission = AuthState.Store(new(KeyAccess.Read, granted)) });
-        await ChangeAsync(new() { Kind = Kind.GrantRole, User = "alice", Role = "shop" });
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.AddRole, Role = "shop" });
+        await _node.ChangeAsync(
+            new() { Kind = Kind.GrantPermission, Role = "shop", Permission = AuthState.Store(new(KeyAccess.Read, granted)) });
+        await _node.ChangeAsync(new() { Kind = Kind.GrantRole, User = "alice", Role = "shop" });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
 
         _access.CheckRead(As("alice"), granted).ShouldBeNull();
         _access.CheckRead(As("alice"), more)!.Error.ShouldBe(Denied);
@@ -198,7 +198,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Anonymous_streams_leave_memory_for_the_streams_of_users()
     {
-        await ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
+        await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var streams = new StreamBudgets(new(limitBytes: 80 * Platform.MemoryBudget.StreamBytes), _access);
 
         CountAccepted(As("")).ShouldBe(10);
@@ -208,9 +208,6 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         int CountAccepted(ServerCallContext call) =>
             Enumerable.Range(0, 100).Count(_ => streams.TryOpen(call.GetHttpContext()) is not null);
     }
-
-    private async Task ChangeAsync(AuthChange change) =>
-        (await _node.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process))).Error.ShouldBeNull();
 
     private string IssueToken(string user) => _access.Tokens.Issue(_access.State, _access.State.Users[user]);
 

@@ -27,6 +27,6 @@ internal static class TestUsers
 
     private static ByteString Hash(string password, int iterations) => ByteString.CopyFrom(PasswordHash.Create(password, iterations));
 
-    private static async Task ChangeAsync(this IQuorumNode node, AuthChange change) =>
+    public static async Task ChangeAsync(this IQuorumNode node, AuthChange change) =>
         (await node.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process)).InTime()).Error.ShouldBeNull();
 }

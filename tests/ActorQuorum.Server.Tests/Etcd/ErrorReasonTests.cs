@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using ActorQuorum.Client;
-using ActorQuorum.Server.Tests.Http;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 
@@ -15,10 +14,9 @@ public sealed class ErrorReasonTests
     {
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Failure = new QuorumException(QuorumError.NoSpace, Reason);
-        using var client = new JsonClient(rig.Server.Address);
 
-        var call = JsonNode.Parse((await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""")).Body)!;
-        var stream = JsonNode.Parse((await client.PostAsync("/v3/maintenance/snapshot", "{}")).Body)!["error"]!;
+        var call = JsonNode.Parse((await rig.Json.PostAsync("/v3/kv/put", """{"key":"YQ=="}""")).Body)!;
+        var stream = JsonNode.Parse((await rig.Json.PostAsync("/v3/maintenance/snapshot", "{}")).Body)!["error"]!;
 
         foreach (var error in (JsonNode[])[call, stream]) ((string?)error["message"], (string?)error["reason"]).ShouldBe((NoSpace, Reason));
     }

@@ -4,7 +4,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Http;
-using ActorQuorum.Server.Tests.Http;
 using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 using Grpc.Core;
@@ -105,9 +104,8 @@ public sealed class AnswerMemoryTests
     {
         await using var rig = await OpenAsync();
         rig.Server.Budget.LimitBytes = 2 * ValueBytes;
-        using var client = new JsonClient(rig.Server.Address);
 
-        var reply = await client.PostAsync("/v3/kv/range", $$"""{"key":"{{s_key.ToBase64()}}"}""");
+        var reply = await rig.Json.PostAsync("/v3/kv/range", $$"""{"key":"{{s_key.ToBase64()}}"}""");
 
         var answer = RangeResponse.Parser.ParseJson(reply.Body);
         (answer.Header.Revision, answer.Kvs.Single().Value.Length, answer.Count).ShouldBe((2, ValueBytes, 1));
@@ -117,9 +115,8 @@ public sealed class AnswerMemoryTests
     public async Task Json_with_more_objects_than_fit_into_memory_is_refused_before_it_is_parsed()
     {
         await using var rig = await OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
 
-        var reply = await client.PostAsync("/v3/kv/txn", $$"""{"compare":[{{string.Join(',', Enumerable.Repeat("{}", 500_000))}}]}""");
+        var reply = await rig.Json.PostAsync("/v3/kv/txn", $$"""{"compare":[{{string.Join(',', Enumerable.Repeat("{}", 500_000))}}]}""");
 
         reply.Status.ShouldBe(400);
         reply.Body.ShouldContain("but this member has memory for");

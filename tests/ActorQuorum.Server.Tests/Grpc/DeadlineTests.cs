@@ -52,18 +52,13 @@ public sealed class DeadlineTests
         await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory of the request is returned");
     }
 
-    [Fact]
-    public async Task A_call_within_its_deadline_is_answered()
+    [Theory]
+    [InlineData("60S")]
+    [InlineData("soon")]
+    public async Task A_call_is_answered_if_its_deadline_is_far_or_malformed(string timeout)
     {
         await using var rig = await ServerRig.OpenAsync();
-        (await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: "60S")).Code.ShouldBe(0);
-    }
-
-    [Fact]
-    public async Task A_malformed_deadline_is_ignored()
-    {
-        await using var rig = await ServerRig.OpenAsync();
-        (await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: "soon")).Code.ShouldBe(0);
+        (await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: timeout)).Code.ShouldBe(0);
     }
 
     [Fact]

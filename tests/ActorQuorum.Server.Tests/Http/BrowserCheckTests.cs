@@ -22,9 +22,8 @@ public sealed class BrowserCheckTests
     public async Task A_cross_site_request_is_refused(string method, string path, string? host, string? origin)
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
 
-        var reply = await client.BrowseAsync(new HttpMethod(method), path, host, origin);
+        var reply = await rig.Json.BrowseAsync(new HttpMethod(method), path, host, origin);
 
         (reply.Status, rig.Node.Requests).ShouldBe((403, 0));
         reply.Body.ShouldContain("server.allowed-hosts");
@@ -34,26 +33,23 @@ public sealed class BrowserCheckTests
     public async Task A_cross_site_request_is_also_refused_over_HTTP_2()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        (await client.BrowseAsync(HttpMethod.Post, DeleteAll, null, "http://evil.example", HttpVersion.Version20)).Status.ShouldBe(403);
+        (await rig.Json.BrowseAsync(HttpMethod.Post, DeleteAll, null, "http://evil.example", HttpVersion.Version20)).Status.ShouldBe(403);
     }
 
     [Fact]
     public async Task A_same_origin_request_is_served()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        (await client.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "http://" + rig.Server.Address)).Status.ShouldBe(200);
+        (await rig.Json.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "http://" + rig.Server.Address)).Status.ShouldBe(200);
     }
 
     [Fact]
     public async Task Allowed_hosts_are_served_even_behind_a_proxy_that_rewrites_the_host()
     {
         await using var rig = await ServerRig.OpenAsync(server: new ServerOptions { AllowedHosts = ["quorum.example"] });
-        using var client = new JsonClient(rig.Server.Address);
-        (await client.BrowseAsync(HttpMethod.Get, "/health", "Quorum.Example", null)).Status.ShouldBe(200);
-        (await client.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "https://quorum.example")).Status.ShouldBe(200);
-        (await client.BrowseAsync(HttpMethod.Get, "/health", "evil.quorum.example", null)).Status.ShouldBe(403);
+        (await rig.Json.BrowseAsync(HttpMethod.Get, "/health", "Quorum.Example", null)).Status.ShouldBe(200);
+        (await rig.Json.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "https://quorum.example")).Status.ShouldBe(200);
+        (await rig.Json.BrowseAsync(HttpMethod.Get, "/health", "evil.quorum.example", null)).Status.ShouldBe(403);
     }
 
     [Theory]

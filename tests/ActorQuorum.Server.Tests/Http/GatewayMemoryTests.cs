@@ -81,8 +81,7 @@ public sealed class GatewayMemoryTests
     public async Task Stream_requests_have_a_lower_size_limit()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        var reply = await client.PostAsync("/v3/lease/keepalive", $$"""{"x":"{{new string('x', 200_000)}}"}""");
+        var reply = await rig.Json.PostAsync("/v3/lease/keepalive", $$"""{"x":"{{new string('x', 200_000)}}"}""");
         reply.Status.ShouldBe(429, reply.Body);
         reply.Body.ShouldContain("actorquorum: the JSON exceeds 131072 bytes");
     }

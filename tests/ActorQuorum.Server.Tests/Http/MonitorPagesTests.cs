@@ -14,8 +14,7 @@ public sealed class MonitorPagesTests
     public async Task A_node_with_a_quorum_is_healthy()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        (await client.GetAsync("/health")).ShouldBe(s_healthy);
+        (await rig.Json.GetAsync("/health")).ShouldBe(s_healthy);
         rig.Node.LastConsistency.ShouldBe(Consistency.Linearizable);
     }
 
@@ -24,52 +23,48 @@ public sealed class MonitorPagesTests
     public async Task A_node_without_a_leader_or_a_quorum_is_not_healthy()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
         rig.Node.Leader = MemberId.None;
-        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RAFT NO LEADER"));
-        (await client.GetAsync("/health?serializable=true")).ShouldBe(s_healthy);
+        (await rig.Json.GetAsync("/health")).ShouldBe(Unhealthy("RAFT NO LEADER"));
+        (await rig.Json.GetAsync("/health?serializable=true")).ShouldBe(s_healthy);
 
         rig.Node.Leader = new MemberId(0xA1);
         rig.Node.Failure = new QuorumException(QuorumError.TimedOut, "no majority answers");
-        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
-        (await client.GetAsync("/readyz")).Status.ShouldBe(503);
+        (await rig.Json.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
+        (await rig.Json.GetAsync("/readyz")).Status.ShouldBe(503);
     }
 
     [Fact]
     public async Task A_node_that_cannot_do_its_job_is_alive_but_not_ready()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
         rig.Node.CanVote = false;
-        (await client.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: the cluster has not accepted");
+        (await rig.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: the cluster has not accepted");
 
         (rig.Node.CanVote, rig.Node.Trouble) = (true, MemberTrouble.DiskHung);
-        (await client.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 does not complete its writes");
-        (await client.GetAsync("/health")).ShouldBe(Unhealthy("MEMBER DiskHung"));
-        (await client.PostAsync("/v3/maintenance/status", "{}")).Body.ShouldContain("Check that disk");
-        (await client.GetAsync("/livez")).Body.ShouldBe("ok\n");
+        (await rig.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 does not complete its writes");
+        (await rig.Json.GetAsync("/health")).ShouldBe(Unhealthy("MEMBER DiskHung"));
+        (await rig.Json.PostAsync("/v3/maintenance/status", "{}")).Body.ShouldContain("Check that disk");
+        (await rig.Json.GetAsync("/livez")).Body.ShouldBe("ok\n");
     }
 
     [Fact]
     public async Task A_node_that_does_not_answer_in_a_second_is_not_healthy()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
         rig.Node.BlocksLinearizableQueries = true;
-        (await client.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
-        (await client.GetAsync("/livez")).Body.ShouldBe("ok\n");
+        (await rig.Json.GetAsync("/health")).ShouldBe(Unhealthy("RANGE ERROR:etcdserver: request timed out"));
+        (await rig.Json.GetAsync("/livez")).Body.ShouldBe("ok\n");
     }
 
     [Fact]
     public async Task An_alarm_makes_the_node_unhealthy_unless_it_is_excluded()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        (await client.PostAsync("/v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"161","alarm":"NOSPACE"}"""))
+        (await rig.Json.PostAsync("/v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"161","alarm":"NOSPACE"}"""))
             .Status.ShouldBe(200);
-        (await client.GetAsync("/health")).ShouldBe(Unhealthy("ALARM NOSPACE"));
-        (await client.GetAsync("/health?exclude=NOSPACE")).ShouldBe(s_healthy);
-        (await client.GetAsync("/readyz")).Body.ShouldBe("ok\n");
+        (await rig.Json.GetAsync("/health")).ShouldBe(Unhealthy("ALARM NOSPACE"));
+        (await rig.Json.GetAsync("/health?exclude=NOSPACE")).ShouldBe(s_healthy);
+        (await rig.Json.GetAsync("/readyz")).Body.ShouldBe("ok\n");
     }
 
     [Theory]
@@ -79,19 +74,17 @@ public sealed class MonitorPagesTests
     public async Task Only_a_node_with_damaged_data_is_unhealthy(ulong damaged, bool isHealthy)
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
         var alarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt, MemberID = damaged };
         await rig.Node.ProposeAsync(Command.Encode(CommandKind.ClusterAlarm, alarm, Caller.Process));
-        (await client.GetAsync("/health")).ShouldBe(isHealthy ? s_healthy : Unhealthy("ALARM CORRUPT"));
-        (await client.GetAsync("/readyz")).Status.ShouldBe(isHealthy ? 200 : 503);
+        (await rig.Json.GetAsync("/health")).ShouldBe(isHealthy ? s_healthy : Unhealthy("ALARM CORRUPT"));
+        (await rig.Json.GetAsync("/readyz")).Status.ShouldBe(isHealthy ? 200 : 503);
     }
 
     [Fact]
     public async Task The_version_page_reports_the_etcd_API_version()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        (await client.GetAsync("/version"))
+        (await rig.Json.GetAsync("/version"))
             .ShouldBe(new JsonReply(200, "application/json", """{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}"""));
     }
 
@@ -102,10 +95,9 @@ public sealed class MonitorPagesTests
     public async Task Pages_only_support_GET(string verb)
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
         foreach (var path in new[] { "/health", "/version" })
         {
-            (await client.SendAsync(new HttpMethod(verb), path, null)).ShouldBe(
+            (await rig.Json.SendAsync(new HttpMethod(verb), path, null)).ShouldBe(
                 new JsonReply(405, "text/plain; charset=utf-8", "Method Not Allowed\n", "GET"));
         }
     }

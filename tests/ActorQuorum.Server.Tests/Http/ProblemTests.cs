@@ -39,12 +39,11 @@ public sealed class ProblemTests
     public async Task The_problem_of_another_member_is_shown_but_fails_no_probe()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
         rig.Node.Problems = [new(new(0xB2), "cannot-catch-up", "Stuck.", "Act.")];
 
-        (await client.GetAsync("/health")).Body.ShouldBe(
+        (await rig.Json.GetAsync("/health")).Body.ShouldBe(
             """{"health":"true","reason":"","problems":"""
             + """[{"member":"b2","kind":"cannot-catch-up","description":"Stuck.","remedy":"Act.","warning":false}]}""");
-        (await client.GetAsync("/readyz")).Status.ShouldBe(200);
+        (await rig.Json.GetAsync("/readyz")).Status.ShouldBe(200);
     }
 }

@@ -46,7 +46,9 @@ public sealed class ListenAddressTests
     [Fact]
     public async Task An_error_names_the_setting_to_change()
     {
-        (await FailAsync(OtherMachine, new())).ShouldContain("set server.listen to a local address, such as \"0.0.0.0:2379\"");
+        var message = await FailAsync(OtherMachine, new());
+        message.ShouldStartWith($"Cannot listen on the client address {OtherMachine}: ");
+        message.ShouldContain("set server.listen to a local address, such as \"0.0.0.0:2379\"");
         (await FailAsync("127.0.0.1:0", new() { ListenAddresses = ["127.0.0.1:0", OtherMachine] }))
             .ShouldMatch($"^Cannot listen on the listen address {OtherMachine}: .* Set server.listen to ");
         (await FailAsync("127.0.0.1:0", new() { MonitoringAddresses = [OtherMachine] })).ShouldContain("Set server.monitoring-listen to ");

@@ -1,6 +1,5 @@
 using System.Text;
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Listening;
@@ -15,11 +14,10 @@ public sealed class SharedPortTests
     public async Task Both_versions_of_HTTP_share_one_port()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var json = new JsonClient(rig.Server.Address);
         for (var i = 0; i < 3; i++)
         {
             (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
-            (await json.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(200);
+            (await rig.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(200);
         }
     }
 
@@ -103,10 +101,9 @@ public sealed class SharedPortTests
     public async Task A_gRPC_call_over_HTTP_1_returns_not_found()
     {
         await using var rig = await ServerRig.OpenAsync();
-        using var json = new JsonClient(rig.Server.Address);
         var content = new ByteArrayContent(WireClient.Frame(s_put));
         content.Headers.ContentType = new("application/grpc");
-        (await json.SendAsync(HttpMethod.Post, ServerRig.Put, content)).Status.ShouldBe(404);
+        (await rig.Json.SendAsync(HttpMethod.Post, ServerRig.Put, content)).Status.ShouldBe(404);
         rig.Node.Requests.ShouldBe(0);
     }
 }

@@ -71,24 +71,13 @@ public sealed class SoloServiceTests
     }
 
     /// <summary>A fake that records each operation, and then reports a new cluster id.</summary>
-    private sealed class SoloNode : IQuorumNode, ISoloNode
+    private sealed class SoloNode() : WrappedNode(new FakeNode()), ISoloNode
     {
-        private readonly FakeNode _node = new();
-
         public List<string> Operations { get; } = [];
 
         public Exception? Failure { get; init; }
 
-        public NodeStatus Status => Operations.Count == 0 ? _node.Status : _node.Status with { ClusterId = 0xA10E, Term = 8 };
-
-        public Task Completion => _node.Completion;
-
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-            _node.ProposeAsync(command, cancellationToken);
-
-        public Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-            _node.QueryAsync(query, consistency, cancellationToken);
+        public override NodeStatus Status => Operations.Count == 0 ? base.Status : base.Status with { ClusterId = 0xA10E, Term = 8 };
 
         public Task SoloAsync(CancellationToken cancellationToken = default) => RecordAsync("solo");
 
