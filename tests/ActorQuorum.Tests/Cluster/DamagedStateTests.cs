@@ -85,7 +85,7 @@ public sealed class DamagedStateTests
         _cluster.FlipBit(_cluster.Nodes.First(node => node != _cluster.Leader), "k7");
         for (var i = 0; i < 60; i++)
         {
-            Error(_cluster.Put(_cluster.Leader!, "other", $"{i}")).ShouldBeNull();
+            _cluster.RunToCompletion(_cluster.Put(_cluster.Leader!, "other", $"{i}")).ShouldBeNull();
             _cluster.RunFor(TimeSpan.FromSeconds(1));
         }
 
@@ -127,13 +127,13 @@ public sealed class DamagedStateTests
         foreach (var node in _cluster.Nodes) node.Alarms.ShouldBe([new ActiveAlarm(AlarmType.Corrupt, 0)]);
         _cluster.Coverage.Repairs.ShouldBe(0);
         var put = _cluster.Put(_cluster.Leader!, "k1", "value");
-        Error(put).ShouldBeNull();
+        _cluster.RunToCompletion(put).ShouldBeNull();
         put.Result!.Error.ShouldBe("etcdserver: corrupt cluster");
 
         // Deletes are still allowed. Deleting the damaged keys and compacting makes the states equal again.
-        Error(_cluster.Delete(_cluster.Leader!, "k1")).ShouldBeNull();
-        Error(_cluster.Delete(_cluster.Leader!, "k2")).ShouldBeNull();
-        Error(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision)).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Delete(_cluster.Leader!, "k1")).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Delete(_cluster.Leader!, "k2")).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision)).ShouldBeNull();
         _cluster.RunFor(2 * s_interval);
         foreach (var node in _cluster.Nodes) node.Alarms.ShouldBeEmpty();
     }
@@ -161,9 +161,9 @@ public sealed class DamagedStateTests
         _cluster.FlipBit(_cluster.Nodes[0], "k1");
         _cluster.FlipBit(_cluster.Nodes[1], "k2");
         _cluster.RunFor(2 * s_interval);
-        Error(_cluster.Delete(_cluster.Leader!, "k1")).ShouldBeNull();
-        Error(_cluster.Delete(_cluster.Leader!, "k2")).ShouldBeNull();
-        Error(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision)).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Delete(_cluster.Leader!, "k1")).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Delete(_cluster.Leader!, "k2")).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision)).ShouldBeNull();
         var former = _cluster.Leader;
         _cluster.HandOver(former!);
         _cluster.RunUntil(() => _cluster.Leader is { } leader && leader != former, "another node becomes leader");
@@ -177,8 +177,8 @@ public sealed class DamagedStateTests
         _cluster.RunUntilLeader();
         for (var i = 0; i < 600; i++)
         {
-            Error(_cluster.Put(_cluster.Leader!, $"k{i % 7}", $"{i}"));
-            if (i % 50 == 0) Error(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision - 10));
+            _cluster.RunToCompletion(_cluster.Put(_cluster.Leader!, $"k{i % 7}", $"{i}"));
+            if (i % 50 == 0) _cluster.RunToCompletion(_cluster.Compact(_cluster.Leader!, _cluster.Leader!.Revision - 10));
             _cluster.RunFor(TimeSpan.FromSeconds(0.2));
         }
 
@@ -192,13 +192,7 @@ public sealed class DamagedStateTests
     private void Fill()
     {
         _cluster.RunUntilLeader();
-        for (var i = 0; i < 10; i++) Error(_cluster.Put(_cluster.Leader!, $"k{i}", "value")).ShouldBeNull();
+        for (var i = 0; i < 10; i++) _cluster.RunToCompletion(_cluster.Put(_cluster.Leader!, $"k{i}", "value")).ShouldBeNull();
         _cluster.RunUntilConverged();
-    }
-
-    private QuorumError? Error(SimulatedRequest request)
-    {
-        _cluster.RunUntil(() => request.IsEnded, "the request completes");
-        return request.Error;
     }
 }

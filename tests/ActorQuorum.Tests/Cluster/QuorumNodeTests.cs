@@ -25,37 +25,30 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Three_nodes_elect_a_leader_and_each_accepts_writes_and_reads()
-    {
-        var nodes = await StartClusterAsync(3);
-        await WaitForLeaderAsync(nodes);
-        foreach (var node in nodes) (await node.ProposeAsync(Put($"from-{node.Status.Self.Name}", "x"))).IsSuccess.ShouldBeTrue();
-        foreach (var node in nodes) (await CountKeysAsync(node, Consistency.Linearizable)).ShouldBe(3);
-    }
-
-    [Fact]
-    public async Task A_restarted_cluster_keeps_its_data()
+    public async Task Each_of_three_nodes_accepts_writes_and_reads_and_a_restart_keeps_the_data()
     {
         var members = Members(3);
         var nodes = await StartClusterAsync(members);
-        await nodes[0].ProposeAsync(Put("a", "1"));
+        await Leadership.LeaderAsync(nodes);
+        foreach (var node in nodes) (await node.ProposeAsync(Put($"from-{node.Status.Self.Name}", "x"))).IsSuccess.ShouldBeTrue();
+        foreach (var node in nodes) (await CountKeysAsync(node, Consistency.Linearizable)).ShouldBe(3);
         foreach (var node in nodes) await node.StopAsync();
         _nodes.Clear();
         nodes = await StartClusterAsync(members);
-        (await CountKeysAsync(nodes[1], Consistency.Linearizable)).ShouldBe(1);
+        (await CountKeysAsync(nodes[1], Consistency.Linearizable)).ShouldBe(3);
     }
 
     [Fact]
     public async Task A_leader_transfers_its_leadership_before_it_stops()
     {
         var nodes = await StartClusterAsync(3);
-        var leader = await WaitForLeaderAsync(nodes);
+        var leader = await Leadership.LeaderAsync(nodes);
         await leader.ProposeAsync(Put("a", "1"));
         (await leader.HandOverAsync(Eventually.Deadline)).ShouldBeTrue();
         await leader.StopAsync();
         leader.Completion.Status.ShouldBe(TaskStatus.RanToCompletion);
         var others = nodes.Where(node => node != leader).ToArray();
-        (await WaitForLeaderAsync(others)).ShouldNotBe(leader);
+        (await Leadership.LeaderAsync(others)).ShouldNotBe(leader);
         (await others[0].ProposeAsync(Put("b", "2"))).IsSuccess.ShouldBeTrue();
     }
 
@@ -65,7 +58,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     {
         _election = new() { Timeout = Leadership.SteadyTimeout };
         var nodes = await StartClusterAsync(3);
-        var leader = await WaitForLeaderAsync(nodes);
+        var leader = await Leadership.LeaderAsync(nodes);
         await leader.ProposeAsync(Put("a", "1"));
 
         var inspection = await leader.InspectAsync();
@@ -93,20 +86,13 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_stopped_node_cannot_be_inspected()
+    public async Task A_stopped_node_refuses_requests_and_inspections()
     {
         var nodes = await StartClusterAsync(1);
-        await nodes[0].StopAsync();
-        (await Should.ThrowAsync<QuorumException>(() => nodes[0].InspectAsync())).Error.ShouldBe(QuorumError.Stopped);
-    }
-
-    [Fact]
-    public async Task A_stopped_node_refuses_requests()
-    {
-        var nodes = await StartClusterAsync(1);
-        await WaitForLeaderAsync(nodes);
+        await Leadership.LeaderAsync(nodes);
         await nodes[0].StopAsync();
         (await Should.ThrowAsync<QuorumException>(() => nodes[0].ProposeAsync(Put("a", "1")))).Error.ShouldBe(QuorumError.Stopped);
+        (await Should.ThrowAsync<QuorumException>(() => nodes[0].InspectAsync())).Error.ShouldBe(QuorumError.Stopped);
     }
 
     [Fact]
@@ -140,15 +126,6 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         var members = Members(3);
         var loneNode = await StartAsync(members[0], members, new() { RequestTimeout = TimeSpan.FromMilliseconds(200) });
         (await Should.ThrowAsync<QuorumException>(() => loneNode.ProposeAsync(Put("a", "1")))).Error.ShouldBe(QuorumError.NoLeader);
-    }
-
-    [Fact]
-    public async Task A_second_node_on_the_same_data_directory_is_refused()
-    {
-        var members = Members(1);
-        await StartAsync(members[0], members, new());
-        var error = await Should.ThrowAsync<IOException>(() => StartAsync(members[0], members, new()));
-        error.Message.ShouldContain("in use by another");
     }
 
     [Fact]
@@ -196,8 +173,6 @@ public sealed class QuorumNodeTests : IAsyncLifetime
         result.Error.ShouldBeNull();
         return RangeResponse.Parser.ParseFrom(result.Payload.Span).Count;
     }
-
-    private static Task<QuorumNode> WaitForLeaderAsync(QuorumNode[] nodes) => Leadership.LeaderAsync(nodes);
 
     private static MemberContact[] Members(int count) =>
         [.. Enumerable.Range(1, count).Select(i => new MemberContact($"n{i}", Loopback.FreeAddress(), "127.0.0.1:1"))];

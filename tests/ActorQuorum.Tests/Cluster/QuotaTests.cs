@@ -35,7 +35,7 @@ public sealed class QuotaTests
         for (var i = 0; i < 10; i++) Put("another").ShouldBe(QuorumError.NoSpace);
         _cluster.Committed.ShouldBe(entries);
 
-        for (var i = 0; i < keys / 2; i++) RunToCompletion(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
+        for (var i = 0; i < keys / 2; i++) _cluster.RunToCompletion(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
         _cluster.RunFor(TimeSpan.FromSeconds(10));
         for (var i = 0; i < keys / 4; i++) Put($"k{i}").ShouldBeNull();
     }
@@ -50,7 +50,7 @@ public sealed class QuotaTests
         foreach (var node in _cluster.Nodes) _cluster.Restart(node);
         _cluster.RunUntilLeader();
         Put("another").ShouldBe(QuorumError.NoSpace);
-        for (var i = 0; i < keys; i++) RunToCompletion(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
+        for (var i = 0; i < keys; i++) _cluster.RunToCompletion(_cluster.Delete(_cluster.Leader!, $"k{i}")).ShouldBeNull();
         _cluster.RunFor(TimeSpan.FromSeconds(10));
         Put("another").ShouldBeNull();
     }
@@ -78,11 +78,5 @@ public sealed class QuotaTests
         (writes * s_value.Length).ShouldBeInRange(QuotaBytes / 2, 2 * QuotaBytes);
     }
 
-    private QuorumError? Put(string key) => RunToCompletion(_cluster.Put(_cluster.Leader!, key, s_value));
-
-    private QuorumError? RunToCompletion(SimulatedRequest request)
-    {
-        _cluster.RunUntil(() => request.IsEnded, "the request completes");
-        return request.Error;
-    }
+    private QuorumError? Put(string key) => _cluster.RunToCompletion(_cluster.Put(_cluster.Leader!, key, s_value));
 }

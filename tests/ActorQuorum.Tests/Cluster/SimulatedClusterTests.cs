@@ -21,22 +21,13 @@ public sealed class SimulatedClusterTests
     public void A_cluster_of_any_size_elects_one_leader_and_applies_a_write_on_all_members(int nodes)
     {
         var cluster = new SimulatedCluster(nodes, seed: 1);
-        Write(cluster.RunUntilLeader(), cluster, "a", "1");
-        cluster.RunUntilConverged();
-        foreach (var node in cluster.Nodes) node.Content["a"].ShouldBe("1");
-    }
-
-    /// <summary>
-    /// Regression test for a bug found with seed 1: the leader mistook a follower's first reply for a sign of an empty data
-    /// directory, and skipped the entries that it had appended in the meantime.
-    /// </summary>
-    [Fact]
-    public void A_follower_gets_all_entries_when_its_first_answer_is_late()
-    {
-        var cluster = new SimulatedCluster(3, seed: 1);
         var leader = cluster.RunUntilLeader();
         Write(leader, cluster, "a", "1");
         cluster.RunUntilConverged();
+        foreach (var node in cluster.Nodes) node.Content["a"].ShouldBe("1");
+
+        // With this seed and three nodes, a follower's first reply is late. The leader must not mistake it for a sign of an empty
+        // data directory, and skip the entries that it has appended in the meantime.
         foreach (var node in cluster.Nodes) node.LogTerms.ShouldBe(leader.LogTerms);
     }
 

@@ -25,8 +25,8 @@ public sealed class SpaceAlarmTests
         Put("refused").ShouldBe(QuorumError.NoSpace);
         foreach (var node in _cluster.Nodes)
             node.Alarms.ShouldBe(followers.Select(follower => new ActiveAlarm(AlarmType.Nospace, follower.Id.Value)).Order());
-        for (var i = 0; i < 5; i++) RunToCompletion(_cluster.Delete(leader, $"k{i}")).ShouldBeNull();
-        RunToCompletion(_cluster.Compact(leader, leader.Revision)).ShouldBeNull();
+        for (var i = 0; i < 5; i++) _cluster.RunToCompletion(_cluster.Delete(leader, $"k{i}")).ShouldBeNull();
+        _cluster.RunToCompletion(_cluster.Compact(leader, leader.Revision)).ShouldBeNull();
 
         foreach (var follower in followers) _cluster.FillDisk(follower, long.MaxValue);
         _cluster.RunFor(10 * s_second);
@@ -66,11 +66,5 @@ public sealed class SpaceAlarmTests
         }
     }
 
-    private QuorumError? Put(string key) => RunToCompletion(_cluster.Put(_cluster.Leader!, key, "value"));
-
-    private QuorumError? RunToCompletion(SimulatedRequest request)
-    {
-        _cluster.RunUntil(() => request.IsEnded, "the request completes");
-        return request.Error;
-    }
+    private QuorumError? Put(string key) => _cluster.RunToCompletion(_cluster.Put(_cluster.Leader!, key, "value"));
 }

@@ -64,21 +64,11 @@ public sealed class DataDirectoryTests
         Open(disk).Dispose();
     }
 
-    [Fact]
-    public void A_refused_directory_does_not_stay_locked()
-    {
-        var disk = new SimulatedDisk(1);
-        Open(disk).Dispose();
-        Should.Throw<DataDirectoryException>(() => DataDirectory.Open(disk, Home, 0xC2, new MemberId(0xA1), "n1", () => 1));
-
-        Open(disk).Dispose();
-    }
-
     [Theory]
     [InlineData(0xC2, 0xA1, "n1", "member n1 (a1) of cluster 00000000000000c2")]
     [InlineData(0xC1, 0xA2, "n1", "member n1 (a2) of cluster 00000000000000c1")]
     [InlineData(0xC1, 0xA1, "n2", "member n2 (a1) of cluster 00000000000000c1")]
-    public void A_directory_of_another_node_or_cluster_is_refused(int cluster, int member, string name, string self)
+    public void A_directory_of_another_node_or_cluster_is_refused_and_not_left_locked(int cluster, int member, string name, string self)
     {
         var disk = new SimulatedDisk(1);
         Open(disk).Dispose();
@@ -88,6 +78,7 @@ public sealed class DataDirectoryTests
 
         message.ShouldContain("belongs to member n1 (a1) of cluster 00000000000000c1");
         message.ShouldContain(self);
+        Open(disk).Dispose();
     }
 
     [Fact]

@@ -1,7 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
 
@@ -136,24 +135,6 @@ public sealed class LiveStorageTests
         rig.Start();
         rig.Durable.Entries.ShouldBeEmpty();
         rig.Durable.Base.Index.ShouldBe(8);
-    }
-
-    [Fact]
-    public void A_damaged_snapshot_is_skipped_if_the_log_is_complete()
-    {
-        var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(20);
-        rig.TakeSnapshot();
-        string newest = rig.Storage.Snapshots!.Newest!.Path;
-        rig.Crash();
-        disk.FlipBit(newest, 150);
-
-        rig.Start();
-        rig.Durable.Snapshot.ShouldBe(SnapshotMetadata.None);
-        rig.Durable.Entries.Count.ShouldBe(20);
-        rig.Storage.Notes.ShouldContain(note => note.Contains("Skipped a damaged snapshot"));
-        SnapshotRig.Digest(rig.Machine).ShouldBe(SnapshotRig.Digest(new KeyValueStore()), "no data of the snapshot was used");
     }
 
     [Theory]

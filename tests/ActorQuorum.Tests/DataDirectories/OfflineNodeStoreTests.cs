@@ -23,7 +23,7 @@ public sealed class OfflineNodeStoreTests
 
     /// <summary>How much the term rises if the clock shows 1970.</summary>
     private const long TermSkip = 1_000_000_000;
-    private static readonly NodeOptions s_options = new()
+    internal static readonly NodeOptions s_options = new()
     {
         Name = "n1",
         DataDirectory = Home,
@@ -249,18 +249,6 @@ public sealed class OfflineNodeStoreTests
         disk.List(Home).ShouldNotContain(IdentityFile.Name);
     }
 
-    [Fact]
-    public void A_damaged_snapshot_is_not_restored()
-    {
-        var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41), Expected(9));
-        disk.FlipBit("backup/a.snap", 200);
-
-        Should.Throw<SnapshotDamagedException>(() => new SnapshotRestore(disk, s_options, () => 1).RestoreAlone(
-            disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 1, DateTimeOffset.UnixEpoch));
-        disk.FilesUnder(Home).ShouldBeEmpty();
-    }
-
     private static bool CompletesWithin(SimulatedDisk disk, int steps, bool isReset)
     {
         disk.LosePowerAfter(steps);
@@ -279,7 +267,7 @@ public sealed class OfflineNodeStoreTests
         }
     }
 
-    private static LiveStorage Open(SimulatedDisk disk, out KeyValueStore machine, bool isClosed = true, params string[] processors)
+    internal static LiveStorage Open(SimulatedDisk disk, out KeyValueStore machine, bool isClosed = true, params string[] processors)
     {
         machine = new KeyValueStore(
             processors: new(processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
@@ -290,7 +278,7 @@ public sealed class OfflineNodeStoreTests
     }
 
     /// <summary>A node in term 6 with a snapshot up to entry 5, followed by four entries.</summary>
-    private static SimulatedDisk CreateDisk(ReadOnlyMemory<byte>? last = null, bool withSnapshot = true)
+    internal static SimulatedDisk CreateDisk(ReadOnlyMemory<byte>? last = null, bool withSnapshot = true)
     {
         var disk = new SimulatedDisk(1);
         LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());

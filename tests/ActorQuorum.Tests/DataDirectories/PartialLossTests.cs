@@ -1,12 +1,9 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
+using static ActorQuorum.Tests.DataDirectories.OfflineNodeStoreTests;
 
 namespace ActorQuorum.Tests.DataDirectories;
 
@@ -18,15 +15,6 @@ public sealed class PartialLossTests
 {
     private const string Home = "data";
     private static readonly string s_identityPath = Path.Combine(Home, "identity");
-    private static readonly NodeOptions s_options = new()
-    {
-        Name = "n1",
-        DataDirectory = Home,
-        ClusterName = "c",
-        Members = [new("n1", "h1:1", "h1:2"), new("n2", "h2:1", "h2:2"), new("n3", "h3:1", "h3:2")],
-    };
-
-    private static readonly ClusterIdentity s_configured = ClusterIdentity.Create(s_options);
 
     [Theory]
     [InlineData(0, "data in log and snapshots,")]
@@ -39,7 +27,7 @@ public sealed class PartialLossTests
         for (int i = 0; i < era; i++) MakeSolo(disk);
         disk.Delete(s_identityPath);
 
-        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk));
+        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk, out _));
 
         message.ShouldContain(expected);
         message.ShouldContain($"the file {s_identityPath} is missing");
@@ -54,7 +42,7 @@ public sealed class PartialLossTests
             node.Reset(() => 0x333);
         disk.Delete(s_identityPath);
 
-        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("data in log-1,");
+        ShouldRefuseWithoutChanges(disk, () => Open(disk, out _)).ShouldContain("data in log-1,");
     }
 
     [Fact]
@@ -64,7 +52,7 @@ public sealed class PartialLossTests
         disk.Delete(s_identityPath);
         foreach ((string path, _) in disk.FilesUnder(Path.Combine(Home, "log"))) disk.Delete(path);
 
-        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("data in snapshots,");
+        ShouldRefuseWithoutChanges(disk, () => Open(disk, out _)).ShouldContain("data in snapshots,");
     }
 
     [Fact]
@@ -87,7 +75,7 @@ public sealed class PartialLossTests
         MakeSolo(disk);
         disk = SimulatedDisk.Restore(2, new Dictionary<string, byte[]>(disk.Image()) { [s_identityPath] = older });
 
-        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk));
+        string message = ShouldRefuseWithoutChanges(disk, () => Open(disk, out _));
         message.ShouldContain("log has no log");
         message.ShouldContain("log-1 and snapshots-1 contain data");
         ShouldRefuseWithoutChanges(disk, () => OfflineNodeStore.Open(disk, s_options)).ShouldContain("log-1 and snapshots-1 contain data");
@@ -100,7 +88,7 @@ public sealed class PartialLossTests
         MakeSolo(disk);
         foreach ((string path, _) in disk.FilesUnder(Path.Combine(Home, "log-1"))) disk.Delete(path);
 
-        ShouldRefuseWithoutChanges(disk, () => Open(disk)).ShouldContain("log-1 has no log");
+        ShouldRefuseWithoutChanges(disk, () => Open(disk, out _)).ShouldContain("log-1 has no log");
     }
 
     [Fact]
@@ -113,7 +101,7 @@ public sealed class PartialLossTests
         foreach ((string path, byte[] bytes) in disk.Image()) both[path] = bytes;
         disk = SimulatedDisk.Restore(2, both);
 
-        using LiveStorage storage = Open(disk);
+        using LiveStorage storage = Open(disk, out _);
 
         storage.Durable.LastIndex.ShouldBe(9 + OfflineNodeStore.FoundingEntries);
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty();
@@ -126,7 +114,7 @@ public sealed class PartialLossTests
         disk.CreateDirectory(Home);
         DirectoryLock.Acquire(disk, Home).Dispose();
 
-        using LiveStorage storage = Open(disk);
+        using LiveStorage storage = Open(disk, out _);
 
         storage.Durable.State.ShouldBe(HardState.Initial);
     }
@@ -147,29 +135,5 @@ public sealed class PartialLossTests
     {
         using OfflineNodeStore node = OfflineNodeStore.Open(disk, s_options);
         node.MakeSolo(node.Read(), () => 0x222, () => 0xA10E, DateTimeOffset.UnixEpoch);
-    }
-
-    private static LiveStorage Open(SimulatedDisk disk)
-    {
-        LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x999, new KeyValueStore());
-        storage.Log.Dispose();
-        return storage;
-    }
-
-    /// <summary>A node with nine entries and a snapshot of the first five.</summary>
-    private static SimulatedDisk CreateDisk()
-    {
-        var disk = new SimulatedDisk(1);
-        using LiveStorage storage = LiveStorage.Open(disk, s_options, s_configured, () => 0x111, new KeyValueStore());
-        var state = new HardState(4, s_configured.Self.Id, true, [new Voter(s_configured.Self.Id, 0x111)]);
-        Entry[] entries =
-            [.. Enumerable.Range(1, 9).Select(index => new Entry(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", "value")))];
-        storage.Log.Write([new PersistRequest(0, state, 0, [.. entries], 9, 0, 1, [])]);
-        storage.Log.Flush();
-        var store = new KeyValueStore();
-        foreach (Entry entry in entries[..5]) store.Apply(entry.Index, entry.Payload);
-        SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(5, term: 4, storage.ClusterId), store);
-        storage.Log.Dispose();
-        return disk;
     }
 }

@@ -65,8 +65,10 @@ public sealed class DamagedSnapshotTests
             using var storage = Start(CreateDisk(image, damaged), out var machine);
             storage.Durable.Snapshot.ShouldBe(SnapshotMetadata.None, description);
             storage.Durable.Entries.Count.ShouldBe(9, description);
-            machine.Revision.ShouldBe(new KeyValueStore().Revision, "no data of the snapshot was used");
+            SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(new KeyValueStore()), "no data of the snapshot was used");
+            machine.Revision.ShouldBe(new KeyValueStore().Revision, description);
             storage.Notes.ShouldContain(note => note.Contains($"{s_newest} is damaged at offset", StringComparison.Ordinal), description);
+            storage.Notes.ShouldContain(note => note.Contains("Skipped a damaged snapshot", StringComparison.Ordinal), description);
             storage.Log.Dispose();
         }, withHash: false);
     }

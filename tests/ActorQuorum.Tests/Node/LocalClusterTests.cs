@@ -1,5 +1,3 @@
-using ActorQuorum.Configuration;
-
 namespace ActorQuorum.Tests.Node;
 
 /// <summary>Nodes that need no file, port or settings.</summary>
@@ -30,6 +28,7 @@ public sealed class LocalClusterTests : IDisposable
         (await next.Store.GetAsync("greeting"))!.Value.ToString().ShouldBe("hello");
         var error = await Should.ThrowAsync<IOException>(() => QuorumNode.StartLocalAsync(dataDirectory: _directory.FullName));
         error.Message.ShouldContain(_directory.FullName);
+        error.Message.ShouldContain("in use by another");
     }
 
     [Fact]
@@ -61,12 +60,5 @@ public sealed class LocalClusterTests : IDisposable
         await using var cluster = await LocalCluster.StartAsync(1);
         await cluster.Nodes[0].StopAsync();
         await Should.ThrowAsync<InvalidOperationException>(() => cluster.LeaderAsync().WaitAsync(s_timeout));
-    }
-
-    [Fact]
-    public async Task A_node_starts_with_the_local_options()
-    {
-        await using var node = await QuorumNode.StartAsync(NodeOptions.Local());
-        await node.Store.PutAsync("greeting", "hello");
     }
 }

@@ -7,6 +7,7 @@ public sealed class MemberTests
     public async Task Two_members_can_be_attached_in_one_change_and_detached_again()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
+        cluster["n2"].Members.Select(member => member.Name).ShouldBe(["n1", "n2", "n3"], "the members are sorted by name");
         var contact = cluster["n1"];
         await contact.Store.PutAsync("before", "1").InTime();
 
@@ -81,44 +82,21 @@ public sealed class MemberTests
             await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([bad]));
         await Should.ThrowAsync<ArgumentException>(() => founder.AttachAsync([new("n5", "0.0.0.0:1")]));
         await Should.ThrowAsync<ArgumentException>(() => founder.UpdateAsync(founder.Status.Self.Id, new("", "[::]:1")));
+        foreach (var timeout in new[] { TimeSpan.FromSeconds(-1), TimeSpan.FromDays(400) })
+            await Should.ThrowAsync<ArgumentOutOfRangeException>(() => founder.AttachAsync([new("n5", "n5:1")], timeout).InTime());
 
         founder.Members.ShouldBe(before);
         await founder.Store.PutAsync("after", "1").InTime();
     }
 
     [Fact]
-    public async Task A_member_can_change_its_address_and_keeps_everything_else()
+    public async Task A_member_can_change_its_address_but_cannot_take_the_name_of_another()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
         var id = cluster["n3"].Status.Self.Id;
+        await ShouldBeRefusedAsync(QuorumError.AlreadyAMember, () => cluster["n1"].UpdateAsync(id, new("n2", "")));
         var members = await cluster["n1"].UpdateAsync(id, new("", "", "elsewhere:2")).InTime();
         members.Single(member => member.Id == id).ShouldBe(new MemberInfo(id, "n3", "n3:1", "elsewhere:2"));
-    }
-
-    [Fact]
-    public async Task Two_members_cannot_have_the_same_name()
-    {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
-        var id = cluster["n3"].Status.Self.Id;
-        await ShouldBeRefusedAsync(QuorumError.AlreadyAMember, () => cluster["n1"].UpdateAsync(id, new("n2", "")));
-    }
-
-    [Theory]
-    [InlineData(-1d)]
-    [InlineData(400d * 24 * 3600)]
-    public async Task An_invalid_timeout_is_an_argument_error(double seconds)
-    {
-        await using var cluster = await InMemoryCluster.StartAsync(1);
-        await cluster.LeaderAsync();
-        await Should.ThrowAsync<ArgumentOutOfRangeException>(
-            () => cluster["n1"].AttachAsync([new("n4", "n4:1")], TimeSpan.FromSeconds(seconds)).InTime());
-    }
-
-    [Fact]
-    public async Task The_members_are_sorted_by_name()
-    {
-        await using var cluster = await InMemoryCluster.StartAsync(3);
-        cluster["n2"].Members.Select(member => member.Name).ShouldBe(["n1", "n2", "n3"]);
     }
 
     private static async Task ShouldBeRefusedAsync(QuorumError error, Func<Task> change) =>

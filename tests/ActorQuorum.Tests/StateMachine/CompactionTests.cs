@@ -7,6 +7,7 @@ using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;
+using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine;
@@ -28,14 +29,14 @@ public sealed class CompactionTests
         }
 
         Write(Delete("b"));
-        CountStored().ShouldBe((2, 201));
+        CountStored(_store).ShouldBe((2, 201));
 
         Compact(_store, 200).IsSuccess.ShouldBeTrue();
-        CountStored().ShouldBe((2, 5), "two versions of a, and two versions and the tombstone of b");
+        CountStored(_store).ShouldBe((2, 5), "two versions of a, and two versions and the tombstone of b");
 
         Write(Put("c"));
         Compact(_store, 203).IsSuccess.ShouldBeTrue();
-        CountStored().ShouldBe((2, 2), "a and c, but not the deleted b");
+        CountStored(_store).ShouldBe((2, 2), "a and c, but not the deleted b");
     }
 
     [Fact]
@@ -207,7 +208,7 @@ public sealed class CompactionTests
         Write(Delete("a"));
         Write(Put("b"));
         Compact(_store, 6).IsSuccess.ShouldBeTrue();
-        CountStored().ShouldBe((1, 1));
+        CountStored(_store).ShouldBe((1, 1));
     }
 
     private static KeyValueStore CreateOverwrittenStore()
@@ -223,32 +224,12 @@ public sealed class CompactionTests
         return store;
     }
 
-    private static CommandResult Compact(KeyValueStore store, long revision) =>
-        store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
-
     private static CommandResult Query(KeyValueView view, RequestOp range) =>
         view.Query(Command.Encode(CommandKind.Range, range.RequestRange));
 
     private static CommandResult Ask(KeyValueView view, TxnRequest txn) => view.Query(Command.Encode(CommandKind.Txn, txn));
 
     private static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
-
-    private static (int Keys, int Versions) CountStored(KeyValueStore store)
-    {
-        int keys = 0, versions = 0;
-        foreach (var slot in store.CurrentIndex.All())
-        {
-            keys++;
-            for (var version = slot.Newest; version is not null; version = version.Older)
-            {
-                versions++;
-            }
-        }
-
-        return (keys, versions);
-    }
-
-    private (int Keys, int Versions) CountStored() => CountStored(_store);
 
     private CommandResult Write(params RequestOp[] operations)
     {

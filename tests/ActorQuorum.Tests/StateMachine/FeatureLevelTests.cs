@@ -67,10 +67,7 @@ public sealed class FeatureLevelTests
         var bytes = StateStream.Of(_store).Bytes;
         bytes[0].ShouldBe(format);
 
-        var restored = new KeyValueStore();
-        var restore = restored.BeginRestore();
-        restore.Read(new StateStream(bytes));
-        restore.Install();
+        var restored = StoreHelpers.Restore(new StateStream(bytes));
         restored.Level.ShouldBe(level);
     }
 

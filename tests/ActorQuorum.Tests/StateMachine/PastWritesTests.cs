@@ -7,6 +7,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Writes;
 using Google.Protobuf;
+using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 
 namespace ActorQuorum.Tests.StateMachine;
 
@@ -175,7 +176,7 @@ public sealed class PastWritesTests
         ];
         var (results, digest) = (writes.Select(write => Apply(write)).ToList(), ContentDigest.Compute(_store.View));
 
-        _store = Restore(StateStream.Of(_store).Bytes);
+        _store = Restore(StateStream.Of(_store));
 
         ContentDigest.Compute(_store.View).ShouldBe(digest);
         writes.Select(write => Apply(write)).Select(result => (result.Error, result.Revision))
@@ -188,7 +189,7 @@ public sealed class PastWritesTests
         Apply(Numbered(Keyed(Put("a"), "key"), 1));
         var bytes = StateStream.Of(_store).Bytes;
 
-        for (var length = 0; length < bytes.Length; length++) Should.Throw<SnapshotDamagedException>(() => Restore(bytes[..length]));
+        for (var length = 0; length < bytes.Length; length++) Should.Throw<SnapshotDamagedException>(() => Restore(new(bytes[..length])));
     }
 
     [Fact]
@@ -222,15 +223,6 @@ public sealed class PastWritesTests
     {
         var store = new KeyValueStore();
         store.RaiseLevel(1, FeatureLevel.Current);
-        return store;
-    }
-
-    private static KeyValueStore Restore(byte[] state)
-    {
-        var store = new KeyValueStore();
-        var restore = store.BeginRestore();
-        restore.Read(new StateStream(state));
-        restore.Install();
         return store;
     }
 

@@ -9,6 +9,7 @@ using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Tests.Durability;
 using Google.Protobuf;
+using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 
 namespace ActorQuorum.Tests.StateMachine;
 
@@ -40,7 +41,7 @@ public sealed class RevisionGapTests
         var range = new RangeRequest { Key = s_key, Revision = revision };
         var txn = Command.Encode(CommandKind.Txn, new TxnRequest { Success = { new RequestOp { RequestRange = range } } });
 
-        foreach (var store in (KeyValueStore[])[_store, Copy(StateStream.Of(_store))])
+        foreach (var store in (KeyValueStore[])[_store, Restore(StateStream.Of(_store))])
         {
             CommandResult[] results =
             [
@@ -137,7 +138,7 @@ public sealed class RevisionGapTests
         Skip(10_000);
 
         (_store.Compacted, _store.Gaps.All.Length).ShouldBe((100, RevisionGaps.MaxCount));
-        SnapshotRig.Digest(Copy(StateStream.Of(_store))).ShouldBe(SnapshotRig.Digest(_store));
+        SnapshotRig.Digest(Restore(StateStream.Of(_store))).ShouldBe(SnapshotRig.Digest(_store));
     }
 
     [Fact]
@@ -179,16 +180,7 @@ public sealed class RevisionGapTests
         var bytes = StateStream.Of(_store).Bytes;
         bytes[offset] = value;
 
-        Should.Throw<SnapshotDamagedException>(() => Copy(new(bytes)));
-    }
-
-    private static KeyValueStore Copy(StateStream state)
-    {
-        var store = new KeyValueStore();
-        var restore = store.BeginRestore();
-        restore.Read(state);
-        restore.Install();
-        return store;
+        Should.Throw<SnapshotDamagedException>(() => Restore(new(bytes)));
     }
 
     private static long[] Read(Watch watch)

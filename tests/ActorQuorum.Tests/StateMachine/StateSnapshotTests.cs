@@ -5,6 +5,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;
+using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine;
@@ -52,7 +53,7 @@ public sealed class StateSnapshotTests
     public void Later_changes_do_not_affect_a_captured_state()
     {
         var store = CreateStore(5_000);
-        Compact(store, 300);
+        Compact(store, 300).IsSuccess.ShouldBeTrue();
         var digest = Digest(store);
         using var capture = store.Capture();
         var stream = new StateStream();
@@ -66,7 +67,7 @@ public sealed class StateSnapshotTests
                 Run(store, Delete($"k{(steps * 13) % 900:000}"));
             }
 
-            Compact(store, store.Revision - 20);
+            Compact(store, store.Revision - 20).IsSuccess.ShouldBeTrue();
         }
 
         steps.ShouldBeGreaterThan(20);
@@ -78,7 +79,7 @@ public sealed class StateSnapshotTests
     {
         var store = CreateStore(2_000);
         var capture = store.Capture();
-        Compact(store, store.Revision);
+        Compact(store, store.Revision).IsSuccess.ShouldBeTrue();
         store.FreeMemory();
 
         CountStored(store).Versions.ShouldBe(2_000, "versions that the snapshot needs are kept");
@@ -186,16 +187,6 @@ public sealed class StateSnapshotTests
         }
     }
 
-    private static KeyValueStore Restore(StateStream stream)
-    {
-        var store = new KeyValueStore();
-        var restore = store.BeginRestore();
-        restore.Read(stream);
-        stream.MaxRemainingBytes.ShouldBe(0);
-        restore.Install();
-        return store;
-    }
-
     private static KeyValueStore CreateStore(int puts)
     {
         var store = new KeyValueStore();
@@ -209,12 +200,9 @@ public sealed class StateSnapshotTests
 
     private static void Run(KeyValueStore store, RequestOp operation) => store.Apply(1, Command.Encode(CommandKind.Txn, Do(operation)));
 
-    private static void Compact(KeyValueStore store, long revision) =>
-        store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision })).IsSuccess.ShouldBeTrue();
-
     private static void CompactAll(KeyValueStore store)
     {
-        store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = store.Revision }));
+        Compact(store, store.Revision);
         for (var i = 0; i < 100; i++)
         {
             _ = store.View;
@@ -222,19 +210,4 @@ public sealed class StateSnapshotTests
     }
 
     private static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
-
-    private static (int Keys, int Versions) CountStored(KeyValueStore store)
-    {
-        var versions = 0;
-        var slots = store.CurrentIndex.All().ToList();
-        foreach (var slot in slots)
-        {
-            for (var version = slot.Newest; version is not null; version = version.Older)
-            {
-                versions++;
-            }
-        }
-
-        return (slots.Count, versions);
-    }
 }

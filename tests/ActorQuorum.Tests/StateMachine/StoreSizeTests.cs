@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine.Index;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;
+using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine;
@@ -38,10 +39,7 @@ public sealed class StoreSizeTests
         store.Apply(1, Command.Encode(CommandKind.LeaseGrant, new LeaseGrantRequest { ID = 7, TTL = 60 }));
         for (var i = 0; i < 10; i++) Write(store, $"{i % 3}", 10);
         store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put("leased", lease: 7), Delete("2"))));
-        var restored = new KeyValueStore();
-        var restore = restored.BeginRestore();
-        restore.Read(new StateStream(StateStream.Of(store).Bytes));
-        restore.Install();
+        var restored = Restore(StateStream.Of(store));
         restored.SizeBytes.ShouldBe(store.SizeBytes);
     }
 
@@ -111,9 +109,6 @@ public sealed class StoreSizeTests
 
     private static void Write(KeyValueStore store, string key, int valueBytes) =>
         store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put(key, new('v', valueBytes))))).IsSuccess.ShouldBeTrue();
-
-    private static void Compact(KeyValueStore store, long revision) =>
-        store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
 
     private static KeySizes RecountSizes(KeyValueStore store)
     {

@@ -87,10 +87,7 @@ public sealed class AuthStateTests
         rig.Add("alice", (KeyAccess.Write, "a", "b"), (KeyAccess.Read, "c", ""));
         rig.MustApply("user password alice");
 
-        var restored = new KeyValueStore();
-        var restore = restored.BeginRestore();
-        restore.Read(StateStream.Of(rig.Store));
-        restore.Install();
+        var restored = StoreHelpers.Restore(StateStream.Of(rig.Store));
 
         restored.Auth.Encode().ShouldBe(rig.State.Encode());
         restored.Auth.IsEnabled.ShouldBeTrue();

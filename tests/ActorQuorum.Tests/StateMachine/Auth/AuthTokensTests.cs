@@ -46,22 +46,14 @@ public sealed class AuthTokensTests
     [InlineData("user password alice")]
     [InlineData("user delete alice")]
     [InlineData("user delete alice; user add alice")]
-    public void A_token_is_invalidated_when_the_password_changes_or_the_user_is_deleted(string changes)
+    [InlineData("disable; enable")]
+    public void A_token_is_invalidated_by_a_new_password_a_deleted_user_or_disabled_authentication(string changes)
     {
         var token = Issue();
         _issuer.Find(_rig.State, token).ShouldNotBeNull();
         _rig.MustApply(changes.Split("; "));
         _issuer.Find(_rig.State, token).ShouldBeNull();
         _other.Find(_rig.State, token).ShouldBeNull();
-    }
-
-    [Fact]
-    public void A_token_is_invalidated_when_authentication_is_disabled()
-    {
-        var token = Issue();
-        _issuer.Find(_rig.State, token).ShouldNotBeNull();
-        _rig.MustApply("disable", "enable");
-        _issuer.Find(_rig.State, token).ShouldBeNull();
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using ActorQuorum.StateMachine.Operations;
 using FsCheck;
 using FsCheck.Fluent;
 using Google.Protobuf;
+using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 
 namespace ActorQuorum.Tests.StateMachine.Transactions;
 
@@ -106,9 +107,6 @@ public sealed class TxnModelTests
             return message;
         }
     }
-
-    private static CommandResult Compact(KeyValueStore store, long revision) =>
-        store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
 
     private static bool Parses(byte[] message)
     {
