@@ -21,7 +21,7 @@ internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, Por
 
     public async Task DrainAsync(CancellationToken cancellationToken)
     {
-        var wait = new DrainWait(node, CallDrain.Timeout, cancellationToken);
+        var wait = new DrainWait(node, CallDrain.Timeout, TimeProvider.System, cancellationToken);
         api.Calls.Begin();
 
         // Wait at least one period, so that handshakes in progress can complete.

@@ -12,7 +12,7 @@ namespace ActorQuorum.Cli.Clusters;
 internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, ClusterFiles files, bool debug)
 {
     // How long to wait for a node to exit before killing it. The steps of its stop may take 20 s.
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
+    public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan ConnectPause = TimeSpan.FromMilliseconds(100);
 

@@ -12,8 +12,9 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// <summary>The start of the log line that scripts wait for.</summary>
     public const string Serving = "serving clients at";
 
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan ScriptNoticeDelay = TimeSpan.FromMilliseconds(600);
+    public static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan ScriptNoticeDelay = TimeSpan.FromMilliseconds(600);
+
     private static readonly TimeSpan ProgressPeriod = TimeSpan.FromSeconds(1);
 
     private readonly QuorumNode _node;

@@ -165,7 +165,8 @@ internal sealed class HostedApi : IDisposable
     {
         if (_api.IsValueCreated && _api.Value.Calls is var calls)
         {
-            var wait = new DrainWait(_services.GetRequiredService<IQuorumNode>(), CallDrain.Timeout, CancellationToken.None);
+            var wait = new DrainWait(
+                _services.GetRequiredService<IQuorumNode>(), CallDrain.Timeout, TimeProvider.System, CancellationToken.None);
             calls.EndLongCalls();
             if (!await calls.WaitAsync(wait, _stopped.Task)) await Task.WhenAny(_stopped.Task, Task.Delay(CallDrain.SendTime));
         }

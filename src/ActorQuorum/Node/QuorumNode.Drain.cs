@@ -6,7 +6,7 @@ namespace ActorQuorum;
 /// <content>The steps of a graceful stop that come before <see cref="StopAsync"/>.</content>
 public sealed partial class QuorumNode
 {
-    private static readonly TimeSpan s_drainTimeout = TimeSpan.FromSeconds(1);
+    internal static TimeSpan DrainTimeout { get; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Whether this node is connected to a majority of the voters, or to a leader that may be.</summary>
     internal bool ReachesQuorum
@@ -26,12 +26,11 @@ public sealed partial class QuorumNode
     {
         if (IsLeader && Status.Members.Count(member => !member.IsLearner) > 1)
         {
-            // The transfer may take one election timeout, and the election two.
-            var timeout = TimeSpan.FromSeconds(Math.Clamp(3 * _options.Election.Timeout.TotalSeconds, 1, 10));
+            var timeout = DrainWait.GetHandOverTimeout(_options.Election.Timeout);
 
             // This node stays until it knows its successor, which may need its vote.
             _ = HandOverAsync(timeout);
-            await new DrainWait(this, timeout, cancellationToken) { MaxTimeWithoutLeader = timeout }
+            await DrainWait.ForHandOver(this, timeout, TimeProvider.System, cancellationToken)
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(
@@ -39,7 +38,7 @@ public sealed partial class QuorumNode
                     _options.Name, timeout.TotalSeconds);
         }
 
-        await new DrainWait(this, s_drainTimeout, cancellationToken)
+        await new DrainWait(this, DrainTimeout, TimeProvider.System, cancellationToken)
             .UntilAsync(() => _admission.IsIdle && _instance.Actors.Pending.Count == 0).ConfigureAwait(false);
     }
 }

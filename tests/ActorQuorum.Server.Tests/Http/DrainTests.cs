@@ -1,8 +1,10 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Tests.Listening;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -58,6 +60,58 @@ public sealed class DrainTests
         async Task<long> CountKeysAsync() => (await node.Store.RangeAsync(StoreRange.All)).Entries.Count;
     }
 
+    [Fact]
+    public async Task A_TLS_connection_ends_although_its_client_sends_more_after_the_last_GOAWAY()
+    {
+        const byte Settings = 4, GoAway = 7;
+        await using var rig = await TlsServerRig.OpenAsync();
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
+        await using var stream = new SslStream(client.GetStream());
+        var options = rig.CreateClientOptions();
+        (options.TargetHost, options.ApplicationProtocols) = ("127.0.0.1", [SslApplicationProtocol.Http2]);
+        await stream.AuthenticateAsClientAsync(options);
+        await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0"u8.ToArray());
+        await SkipToFrameAsync(stream, Settings).InTime();
+
+        var drained = rig.Server.DrainAsync();
+        await SkipToFrameAsync(stream, GoAway).InTime();
+
+        // This is more than the server buffers, so it sees the end of the connection only if it discards the bytes.
+        await stream.WriteAsync(new byte[2 << 20]).AsTask().InTime();
+        client.Client.Shutdown(SocketShutdown.Send);
+        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 0, "the connection has ended");
+        await drained.InTime();
+    }
+
+    [Fact]
+    public async Task A_hand_over_without_a_leader_waits_for_three_election_timeouts()
+    {
+        await using var node = await QuorumNode.StartLocalAsync();
+        var time = new ManualTime();
+        var timeout = DrainWait.GetHandOverTimeout(electionTimeout: TimeSpan.FromSeconds(2));
+        var seconds = 0;
+
+        await DrainWait.ForHandOver(new Leaderless(node), timeout, time, CancellationToken.None).UntilAsync(() =>
+        {
+            time.Advance(TimeSpan.FromSeconds(1));
+            return ++seconds == 100;
+        });
+
+        seconds.ShouldBe(7, "the wait ends in the first second after its limit");
+    }
+
+    private static async Task SkipToFrameAsync(SslStream stream, byte type)
+    {
+        var header = new byte[9];
+        do
+        {
+            await stream.ReadExactlyAsync(header);
+            await stream.ReadExactlyAsync(new byte[(header[1] << 8) | header[2]]);
+        }
+        while (header[3] != type);
+    }
+
     private static async Task<bool> IsRefusedAsync(string address)
     {
         try
@@ -70,6 +124,11 @@ public sealed class DrainTests
         {
             return true;
         }
+    }
+
+    private sealed class Leaderless(IQuorumNode node) : WrappedNode(node)
+    {
+        public override NodeStatus Status => base.Status with { Origin = null, Leader = default };
     }
 
     private sealed class HeldWrites(IQuorumNode node) : WrappedNode(node)
