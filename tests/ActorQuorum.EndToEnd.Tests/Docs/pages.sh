@@ -10,13 +10,13 @@ can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 
 # With the default timeout, a short stall on a busy machine causes an election.
 steady_leader() { echo 'actorquorum.election.timeout = 2s' | tee -a "$@" >/dev/null; }
 has_no_learner() { etcdctl --endpoints 127.0.0.1:2391 member list >members && ! grep 'true$' members; }
-transfer_answers() { curl -w '%{http_code}' -X PUT "127.0.0.1:5001/accounts/ann/transfers/$2" | grep -x "$1"; }
-# Repeats a change of the members only while there is no quorum (3), no answer (4), or another change.
+transfer_answers() {
+  curl --retry 60 --retry-delay 1 -w '%{http_code}' -X PUT "127.0.0.1:5001/accounts/ann/transfers/$2" | grep -x "$1" || fail "$*"
+}
+# Repeats a change of the members only while the previous change is in progress.
 when_settled() {
-  local code
-  until "$@" &>change.log; do
-    code=$?
-    ((code == 3 || code == 4)) || grep -q 'change is in progress' change.log || fail "$*"
+  until "$@" --timeout 60s &>change.log; do
+    grep -q 'change is in progress' change.log || fail "$*"
     ((SECONDS < 90)) || fail "timed out: $*"
   done
 }
@@ -94,13 +94,13 @@ case $page in
   docs/dotnet/persistence.md)
     replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
     start Bank.dll bank 'n3 is starting'
-    replace '--retry 20' '--retry 100 --retry-delay 1 --retry-all-errors'
+    replace '--retry 20' '--retry 100 --retry-delay 1'
     run 5001 accepted
     run 5002 accepted
     run 5003 '"balance":700'
-    eventually transfer_answers 409 'rent-may?to=bob&amount=1'
-    eventually transfer_answers 422 'car?to=bob&amount=701'
-    eventually transfer_answers 400 'gift?to=bob&amount=-1' ;;
+    transfer_answers 409 'rent-may?to=bob&amount=1'
+    transfer_answers 422 'car?to=bob&amount=701'
+    transfer_answers 400 'gift?to=bob&amount=-1' ;;
   docs/dotnet/store.md)
     one_node
     run csharp-1 hello
@@ -124,6 +124,7 @@ case $page in
     nodes n1 n2 n3
     aq put greeting hello --timeout 60s
     stop n3
+    aq get greeting --timeout 60s
     run 'member update n3'
     cat hocon-1 >>cluster.conf
     start 'aq run' n3 'follows|is the leader'
@@ -138,6 +139,7 @@ case $page in
     before 'aq run'
     for name in n2 n3; do spawn $name "aq run -c cluster.conf -n $name"; done
     start 'aq run' n1 'is 10.1.0.1:7101 in the configuration, but 10.0.0.1:7101 in the stored members'
+    ready n1 n2 n3
     before 'aq members'
     for name in n1 n2 n3; do await $name 'now match the stored members'; done
     run 'aq members' 10.1.0.3:7101
