@@ -14,10 +14,11 @@ public sealed class LeaseTimeoutTests
     {
         await using var quorum = new InMemoryCluster(1);
         var node = await quorum.StartAsync("n1", change: options => options with { Log = new() { QuotaBytes = 1 << 20 } });
-        await Eventually.ShouldBeAsync(
-            async () => await Record.ExceptionAsync(() => node.Store.PutAsync($"{Guid.NewGuid()}", new byte[300_000]))
-                is QuorumException { Error: QuorumError.NoSpace },
-            "the store is full");
+        var full = await Should.ThrowAsync<QuorumException>(async () =>
+        {
+            for (var i = 0; i < 100; i++) await node.Store.PutAsync($"{i}", new byte[300_000]);
+        });
+        full.Error.ShouldBe(QuorumError.NoSpace);
         await using var user = new LeaseUser(node, timeout: s_timeout);
 
         await Should.ThrowAsync<LeaseTimeoutException>(() => user["shard"].Acquire().InTime());

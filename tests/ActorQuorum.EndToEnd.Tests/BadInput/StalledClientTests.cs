@@ -39,7 +39,7 @@ public sealed class StalledClientTests
             clients.ForEach(client => client.Dispose());
         }
 
-        await Eventually.HoldsAsync("the node answers", async () => await node.StatusAsync() is not null, cluster.Describe);
+        await Eventually.GetAsync("the node answers", node.StatusAsync, cluster.Describe, alsoWhile: "too many requests");
         node.Process.HasPrinted("OutOfMemory").ShouldBeFalse(cluster.Describe());
     }
 

@@ -32,7 +32,7 @@ public sealed class SmallHeapTests
         await cluster.StartAsync();
         await Eventually.HoldsAsync("the log is replayed", async () => await CountAsync(node) >= written);
         await CliProcess.RunAsync("del", "", "--prefix", "--endpoints", cluster.Endpoints);
-        await Eventually.HoldsAsync("there is space again", async () => (await node.PutAsync("key", "value")).Header.Revision > 0);
+        await Eventually.GetAsync("there is space again", async () => await node.PutAsync("key", "value"), alsoWhile: "space exceeded");
         (await WriteAsync(node, value, keysPerTxn, heapBytes, number => number)).ShouldBeGreaterThan(written / 2);
 
         await node.KillAsync();

@@ -155,6 +155,8 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
     private async Task<KeyValue[]> ListAsync(RealNode node)
     {
         var all = new RangeRequest { Key = LargeKey(0), RangeEnd = ByteString.CopyFrom(0), KeysOnly = true, Limit = 1000 };
-        return [.. (await Eventually.GetAsync("a read succeeds", async () => await node.RangeAsync(all), Cluster.Describe)).Kvs];
+        var page = await Eventually.GetAsync(
+            "a read succeeds", async () => await node.RangeAsync(all), Cluster.Describe, alsoWhile: "too many requests|no memory for");
+        return [.. page.Kvs];
     }
 }

@@ -38,7 +38,7 @@ internal sealed class Container(ContainerSpec spec, string address, string root,
             "env", "-i", "-C", spec.WorkingDirectory, "PATH=/usr/local/bin:/usr/bin:/bin", .. spec.Variables, .. command,
         ]);
 
-    /// <summary>Repeats a probe until it succeeds, and returns its output. Fails at once if the container's process has ended.</summary>
+    /// <summary>Waits until the node listens, and repeats a probe while it answers "not ready". Returns the probe's output.</summary>
     public Task<string> WaitForAsync(string what, Func<CliProcess> probe)
     {
         CliProcess? last = null;
@@ -47,8 +47,11 @@ internal sealed class Container(ContainerSpec spec, string address, string root,
             async () =>
             {
                 Process!.HasExited.ShouldBeFalse(Process.ToString());
+                if (!Process.HasPrinted("serving clients")) return null;
                 last = await CliProcess.RunAsync(probe());
-                return last.ExitCode == 0 ? last.Output : null;
+                if (IsNotReady(last)) return null;
+                last.ExitCode.ShouldBe(0, $"{last}\n{Process}");
+                return last.Output;
             },
             () => $"{last}\n{Process}");
     }
@@ -65,4 +68,8 @@ internal sealed class Container(ContainerSpec spec, string address, string root,
         if (Process is not null) await Process.DisposeAsync();
         await namespaces.DisposeAsync();
     }
+
+    /// <summary>Recognizes the answers of curl, <c>aq health</c> and <c>aq status</c>.</summary>
+    private static bool IsNotReady(CliProcess probe) =>
+        probe.HasPrinted("returned error: 503") || probe.HasPrinted(" is not ready: ") || probe.ExitCode == 3;
 }

@@ -1,8 +1,10 @@
+using System.Text.RegularExpressions;
 using ActorQuorum.Client.Calls;
+using Grpc.Core;
 
 namespace ActorQuorum.EndToEnd.Tests.Harness;
 
-/// <summary>Polls until a condition is true, retrying failed calls. The deadline is long enough for a busy machine.</summary>
+/// <summary>Polls until a condition is true. A failed call fails the test, unless its node is not ready yet.</summary>
 internal static class Eventually
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
@@ -14,7 +16,13 @@ internal static class Eventually
     public static Task HoldsAsync(string what, Func<bool> condition, Func<string>? describe = null) =>
         HoldsAsync(what, () => Task.FromResult(condition()), describe);
 
-    public static async Task<T> GetAsync<T>(string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null)
+    /// <summary>Whether there is no connection, no leader, or no answer in time. A refusal or an internal error does not count.</summary>
+    public static bool IsNotReady(CallFailedException error) =>
+        error.Failure == CallFailure.NotSent || error.Status?.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded;
+
+    /// <summary>Also waits through the refusals that match the regular expression <paramref name="alsoWhile"/>.</summary>
+    public static async Task<T> GetAsync<T>(
+        string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null, string? alsoWhile = null)
         where T : class
     {
         using var timer = new PeriodicTimer(Pause);
@@ -27,7 +35,7 @@ internal static class Eventually
                 if (await attempt() is { } found)
                     return found;
             }
-            catch (CallFailedException e)
+            catch (CallFailedException e) when (IsNotReady(e) || (alsoWhile is not null && Regex.IsMatch(e.Message, alsoWhile)))
             {
                 lastError = $" The last error was: {e.Message}.";
             }

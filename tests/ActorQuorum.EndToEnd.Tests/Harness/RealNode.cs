@@ -152,7 +152,7 @@ internal sealed class RealNode : IAsyncDisposable
         {
             return await CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options));
         }
-        catch (CallFailedException)
+        catch (CallFailedException e) when (e.Failure == CallFailure.AnswerLost || Eventually.IsNotReady(e))
         {
             return null;
         }

@@ -33,10 +33,14 @@ public sealed class DamagedValueTests
         var save = await SaveAsync(cluster, n3, "damaged");
         save.Errors.ShouldContain("a value on this member's disk is damaged", customMessage: save.ToString());
 
+        // A member supplies only the values that it has replayed.
         await cluster.StartAsync();
+        foreach (var node in cluster.Nodes) await node.ReadAsync("none");
         await values.VerifyAsync(n3);
         await Eventually.HoldsAsync(
-            "a backup succeeds", async () => (await SaveAsync(cluster, n3, "after")).ExitCode == 0, cluster.Describe);
+            "the backup has no damaged value",
+            async () => !(save = await SaveAsync(cluster, n3, "after")).HasPrinted("again when the value is healed"), cluster.Describe);
+        save.ExitCode.ShouldBe(0, save.ToString());
         await n1.KillAsync();
         await n2.KillAsync();
 

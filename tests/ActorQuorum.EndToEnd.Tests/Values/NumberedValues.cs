@@ -19,17 +19,18 @@ internal sealed class NumberedValues(int count, int valueBytes)
         return UnsafeByteOperations.UnsafeWrap(value);
     }
 
-    /// <summary>A request is repeated after a failure, for example during an election.</summary>
+    /// <summary>A request is repeated during an election, and while the node is overloaded.</summary>
     public Task WriteAsync(RealNode node) => Parallel.ForEachAsync(
         Enumerable.Range(0, count).Chunk(KeysPerRequest), new ParallelOptions { MaxDegreeOfParallelism = 2 }, async (numbers, _) =>
         {
             var txn = new TxnRequest();
             foreach (var number in numbers)
                 txn.Success.Add(new RequestOp { RequestPut = new() { Key = GetKey(number), Value = GetValue(number) } });
-            await Eventually.GetAsync("a write succeeds", async () => await node.TxnAsync(txn), node.Process!.ToString);
+            await Eventually.GetAsync(
+                "a write succeeds", async () => await node.TxnAsync(txn), node.Process!.ToString, alsoWhile: "too many requests");
         });
 
-    /// <summary>Reads all values. A read that fails is repeated, but a wrong answer fails the test.</summary>
+    /// <summary>Reads all values. A read is repeated only while the node is not ready.</summary>
     public async Task VerifyAsync(RealNode node, long revision = 0, bool serializable = false)
     {
         foreach (var numbers in Enumerable.Range(0, count).Chunk(KeysPerRequest))

@@ -32,7 +32,9 @@ public sealed class QuotaTests
             {
                 error = await Record.ExceptionAsync(
                     () => client.Store.PutAsync($"{Guid.NewGuid()}".PadRight(keyBytes), new byte[valueBytes]));
-                return error is QuorumException { Error: QuorumError.NoSpace } && error.Message.Contains(setting, StringComparison.Ordinal);
+                if (error is null) return false;
+                error.ShouldBeOfType<QuorumException>().Error.ShouldBe(QuorumError.NoSpace, error.Message);
+                return error.Message.Contains(setting, StringComparison.Ordinal);
             },
             () => $"{error}");
         var put = await CliProcess.RunAsync("put", "more", "value", "--endpoints", node.ClientAddress);
