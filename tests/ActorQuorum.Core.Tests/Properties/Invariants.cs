@@ -12,7 +12,7 @@ internal sealed class Invariants
 {
     private readonly CoreCluster _cluster;
     private readonly SortedDictionary<long, (MemberId Id, ulong Incarnation)> _leaders = [];
-    private readonly SortedDictionary<long, (string Entry, long KnownInTerm)> _committed = [];
+    private readonly Dictionary<long, (Entry Entry, long KnownInTerm)> _committed = [];
     private readonly SortedDictionary<long, long> _readFloors = [];
     private readonly Dictionary<CoreNode, (long Term, long Commit, int Reads, int Roles, Entry[] LeaderLog)> _last = [];
     private readonly SortedDictionary<long, Membership> _configurations = [];
@@ -32,7 +32,7 @@ internal sealed class Invariants
     public int Elections => _leaders.Count;
 
     /// <summary>The highest index that any node has committed.</summary>
-    public long Committed => _committed.Count == 0 ? 0 : _committed.Keys.Last();
+    public long Committed { get; private set; }
 
     /// <summary>The number of committed joint configurations.</summary>
     public int JointConfigurations { get; private set; }
@@ -47,9 +47,8 @@ internal sealed class Invariants
             node.Applied.Count == node.Snapshot.Index,
             $"the snapshot of {node.Id} holds {node.Applied.Count} entries up to {node.Snapshot.Index}");
         foreach (var entry in node.Applied)
-            Check(
-                _committed.TryGetValue(entry.Index, out var known) && known.Entry == Format(entry),
-                $"the snapshot of {node.Id} differs at {entry.Index}");
+            if (!_committed.TryGetValue(entry.Index, out var known) || !AreEqual(known.Entry, entry))
+                Fail($"the snapshot of {node.Id} differs at {entry.Index}");
         var metadata = SnapshotMetadata.None.After([.. node.Applied]);
         Check(
             node.Snapshot.Membership.Encode().AsSpan().SequenceEqual(metadata.Membership.Encode())
@@ -73,11 +72,15 @@ internal sealed class Invariants
             var baseIndex = Math.Max(a.Core.Log.BaseIndex, b.Core.Log.BaseIndex);
             while (common > baseIndex && a.Core.Log.TermAt(common) != b.Core.Log.TermAt(common)) common--;
             for (; common > baseIndex; common--)
-                Check(Format(a.Core.Log[common]) == Format(b.Core.Log[common]), $"log matching: {a.Id} and {b.Id} differ at {common}");
+                if (!AreEqual(a.Core.Log[common], b.Core.Log[common])) Fail($"log matching: {a.Id} and {b.Id} differ at {common}");
         }
     }
 
-    private static string Format(Entry entry) => Logs.Text([entry]);
+    private static bool AreEqual(Entry a, Entry b) =>
+        (a.Index, a.Term, a.Kind) == (b.Index, b.Term, b.Kind) && a.Payload.Span.SequenceEqual(b.Payload.Span);
+
+    /// <summary>Checks that run for each entry or message use this, so that they format a text only when they fail.</summary>
+    private static void Fail(string message) => Check(holds: false, message);
 
     private static void Check(bool holds, string message)
     {
@@ -107,15 +110,13 @@ internal sealed class Invariants
             node.State.Term == node.Term && node.State.Vote == node.Id && node.State.Proven,
             $"{node.Id} became the leader before its term was durable");
         foreach (var (index, (entry, knownInTerm)) in _committed)
-            if (knownInTerm < node.Term && index > node.Core.Log.BaseIndex)
-                Check(
-                    index <= node.Core.Log.LastIndex && Format(node.Core.Log[index]) == entry,
-                    $"leader completeness: {node.Id} won term {node.Term} without entry {index}, committed by term {knownInTerm}");
+            if (knownInTerm < node.Term && index > node.Core.Log.BaseIndex
+                && (index > node.Core.Log.LastIndex || !AreEqual(node.Core.Log[index], entry)))
+                Fail($"leader completeness: {node.Id} won term {node.Term} without entry {index}, committed by term {knownInTerm}");
         foreach (var entry in lastTerm == node.Term ? lastLog : [])
-            Check(
-                entry.Index <= node.Core.Log.BaseIndex
-                    || (entry.Index <= node.Core.Log.LastIndex && ReferenceEquals(node.Core.Log[entry.Index], entry)),
-                $"leader {node.Id} overwrote its log");
+            if (entry.Index > node.Core.Log.BaseIndex
+                && (entry.Index > node.Core.Log.LastIndex || !ReferenceEquals(node.Core.Log[entry.Index], entry)))
+                Fail($"leader {node.Id} overwrote its log");
         Check(
             node.LogEntries.Count(e => e.Kind == EntryKind.Configuration && e.Index > node.CommitIndex) <= 1
                 || node.CommitIndex < GetTermStartIndex(node),
@@ -173,9 +174,9 @@ internal sealed class Invariants
         for (var index = Math.Max(from, node.Core.Log.BaseIndex) + 1; index <= node.CommitIndex; index++)
         {
             ConfigurationsFollow(index, node.Core.Log[index]);
-            var text = Format(node.Core.Log[index]);
-            if (!_committed.TryAdd(index, (text, node.Term)))
-                Check(_committed[index].Entry == text, $"two different entries are committed at {index}");
+            Committed = Math.Max(Committed, index);
+            if (!_committed.TryAdd(index, (node.Core.Log[index], node.Term)) && !AreEqual(_committed[index].Entry, node.Core.Log[index]))
+                Fail($"two different entries are committed at {index}");
         }
     }
 
@@ -218,7 +219,7 @@ internal sealed class Invariants
             Introduction introduction => introduction.Phase != FoundingPhase.Proven || state.Proven,
             _ => true,
         };
-        Check(holds, $"{node.Id} sends a message that depends on state that is not durable: {message}");
+        if (!holds) Fail($"{node.Id} sends a message that depends on state that is not durable: {message}");
     }
 
     private bool HoldsDurably(CoreNode node, AppendEntriesReply reply)

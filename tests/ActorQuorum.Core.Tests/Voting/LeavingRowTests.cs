@@ -10,7 +10,7 @@ public sealed class LeavingRowTests
 
     [Fact]
     [Trait("Row", "QC-6")]
-    public void A_goodbye_is_repeated_until_it_is_answered()
+    public void A_goodbye_is_repeated_until_it_is_answered_and_a_return_is_reported()
     {
         _cluster.StartMany(3);
         _cluster.RunUntil(() => _cluster.AgreesOn("A", 3), 5, "three agree");
@@ -23,6 +23,10 @@ public sealed class LeavingRowTests
         _cluster["C"].Stop!.Reason.ShouldBe(VotingStopReason.Dispatched);
         _cluster["A"].Core.Dispatched.Select(member => member.Name).ShouldBe(["C"]);
         _cluster["B"].Events.ShouldNotContain(e => e is MemberLost);
+        _cluster["A"].Events.ShouldContain(e => e is MemberDispatched);
+
+        _cluster.Start("C", 9999);
+        _cluster.RunUntil(() => _cluster["A"].Events.Any(e => e is MemberReturned), 5, "A reports the return");
     }
 
     [Fact]

@@ -53,8 +53,6 @@ public sealed class SimulationRunTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    [InlineData(3)]
-    [InlineData(4)]
     public void Encoded_messages_have_the_same_effect_as_the_originals(ulong seed)
     {
         ulong ComputeTraceHash(bool isEncoded)

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Hocon;
 using ActorQuorum.Configuration.Reading;
@@ -62,7 +63,8 @@ public sealed class HoconPropertyTests
     [Fact]
     public void A_truncated_file_is_read_or_refused_with_a_line()
     {
-        var text = ReferenceConfiguration.Text;
+        // Most of the file is comments, and all cuts inside a comment are alike.
+        var text = Regex.Replace(ReferenceConfiguration.Text, @"(?m)(^ *#.*\n)+", "# a comment\n");
         for (var length = 0; length < text.Length; length++)
             IsReadOrRefused("x.conf", () => HoconReader.ReadText(text[..length], "x.conf")).ShouldBeTrue($"cut at {length}");
     }

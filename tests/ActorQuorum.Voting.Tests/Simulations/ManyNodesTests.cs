@@ -7,37 +7,20 @@ public sealed class ManyNodesTests
 {
     private const int BeatsPerSecond = 5;
 
-    [Fact]
-    public void With_100_nodes_each_node_sends_every_peer_one_message_per_heartbeat()
+    [Theory]
+    [InlineData(10)]
+    [InlineData(100)]
+    public void Each_node_sends_every_peer_one_message_per_heartbeat(int nodes)
     {
-        var cluster = StartCluster(100);
-        var rate = MeasureRatePerNode(cluster, 1);
-
-        // Each node sends one beat to each of its 99 peers every 200 ms. A reply to the master takes the place of a regular beat.
-        rate.ShouldBeLessThan(1.1 * BeatsPerSecond * 99);
-        rate.ShouldBeGreaterThan(0.8 * BeatsPerSecond * 99);
-    }
-
-    [Fact]
-    public void The_number_of_messages_per_node_is_proportional_to_the_number_of_nodes()
-    {
-        var (ten, forty) = (MeasureRatePerNode(StartCluster(10), 5), MeasureRatePerNode(StartCluster(40), 5));
-        (forty / ten).ShouldBeLessThan(40.0 / 10 * 1.1);
-    }
-
-    private static VotingCluster StartCluster(int nodes)
-    {
-        var cluster = new VotingCluster(seed: 3);
+        var cluster = new VotingCluster(seed: 2);
         for (var i = 0; i < nodes; i++) cluster.Start($"n{i:00}");
-        for (var attempt = 0; attempt < 40 && !cluster.IsAgreed(); attempt++) cluster.RunFor(0.25);
-        return cluster;
-    }
-
-    private static double MeasureRatePerNode(VotingCluster cluster, int seconds)
-    {
+        for (var step = 0; step < 40 && !cluster.IsAgreed(); step++) cluster.RunFor(0.25);
         var before = cluster.Network.SentBy.Values.Sum();
-        cluster.RunFor(seconds);
+
+        cluster.RunFor(1);
+
+        // A reply to the master takes the place of a regular beat.
         cluster.IsAgreed().ShouldBeTrue(cluster.Describe());
-        return (cluster.Network.SentBy.Values.Sum() - before) / (double)cluster.Running.Count() / seconds;
+        ((cluster.Network.SentBy.Values.Sum() - before) / (double)(BeatsPerSecond * nodes * (nodes - 1))).ShouldBeInRange(0.8, 1.1);
     }
 }

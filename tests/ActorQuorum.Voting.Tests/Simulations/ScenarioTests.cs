@@ -3,6 +3,7 @@ using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Voting.Tests.Simulations;
 
+/// <summary>The 13 scenarios of the Quorum Cluster reference system.</summary>
 public sealed class ScenarioTests
 {
     private readonly VotingCluster _cluster = new(seed: 7);
@@ -132,6 +133,7 @@ public sealed class ScenarioTests
         _cluster["B"].Crash();
         _cluster["D"].Crash();
         _cluster.RunUntil(() => !_cluster.Running.Any(), "all nodes stop", 3);
+        _cluster.Coverage.MinorityStops.ShouldBe(2);
     }
 
     [Fact]
