@@ -10,7 +10,7 @@ namespace ActorQuorum.Benchmarks;
 /// </summary>
 internal static class CompareBenchmark
 {
-    private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(30);
 
     public static async Task RunAsync(string kind, int clients, int rounds, string[] clusters)
     {

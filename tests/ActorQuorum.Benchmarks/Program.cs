@@ -23,7 +23,9 @@ const string Usage = """
                            compared with a control run of SECONDS seconds (default 20)
       vote [ROUNDS]        time to elect a master at startup, after a kill and after a planned stop (default 20 rounds)
       etcd [ROUNDS [put|get]]
-                           etcd and ActorQuorum in alternating rounds, three processes each (default 3 rounds)
+                           etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
+      growth KEYS BYTES [HEAP_MIB|etcd]
+                           time to fill three nodes with KEYS values of BYTES bytes; their memory, disk, pauses and restart
       compare put|get CLIENTS ROUNDS ENDPOINTS...
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
@@ -31,7 +33,7 @@ const string Usage = """
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except compare, singleton and attack
+      all                  everything except compare, growth, singleton and attack
     """;
 
 switch (args)
@@ -68,11 +70,17 @@ switch (args)
         return 0;
     case ["vote"]: await VoteBenchmark.RunAsync(20); return 0;
     case ["vote", var rounds]: await VoteBenchmark.RunAsync(Number(rounds)); return 0;
-    case ["etcd"]: await EtcdBenchmark.RunAsync(3); return 0;
+    case ["etcd"]: await EtcdBenchmark.RunAsync(9); return 0;
     case ["etcd", var rounds]: await EtcdBenchmark.RunAsync(Number(rounds)); return 0;
     case ["etcd", var rounds, var kind]: await EtcdBenchmark.RunAsync(Number(rounds), kind); return 0;
     case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
         await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
+        return 0;
+    case ["growth", var keys, var bytes, .. { Length: <= 1 } rest]:
+        ThreeProcesses store = rest is ["etcd"]
+            ? new EtcdProcesses()
+            : new QuorumProcesses { HeapBytes = rest is [var heap] ? (long)Number(heap) << 20 : null };
+        await GrowthBenchmark.RunAsync(store, Number(keys), Number(bytes));
         return 0;
     case ["leases"]: await LeaseBenchmark.RunAsync(3); return 0;
     case ["leases", var rounds]: await LeaseBenchmark.RunAsync(Number(rounds)); return 0;
@@ -83,7 +91,7 @@ switch (args)
     case ["attack", var transactions, "follower"]: await AttackBenchmark.RunAsync(Number(transactions), attacksFollower: true); return 0;
     case ["all"]:
         Report.Machine();
-        await EtcdBenchmark.RunAsync(3);
+        await EtcdBenchmark.RunAsync(9);
         await LeaseBenchmark.RunAsync(3);
         await WatchBenchmark.RunAsync(3);
         await InProcessBenchmark.RunAsync(9);

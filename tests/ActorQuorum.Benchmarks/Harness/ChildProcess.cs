@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace ActorQuorum.Benchmarks.Harness;
 
@@ -6,15 +7,17 @@ internal sealed class ChildProcess : IDisposable
 {
     private readonly Process _process;
 
-    public ChildProcess(string program, IEnumerable<string> arguments, Action<string>? onOutputLine = null)
+    public ChildProcess(string program, IEnumerable<string> arguments, Action<string>? onOutputLine = null, long? heapBytes = null)
     {
-        _process = Process.Start(new ProcessStartInfo(program, arguments)
+        var start = new ProcessStartInfo(program, arguments)
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             Environment = { ["NO_COLOR"] = "1" },
-        })!;
+        };
+        if (heapBytes is { } limit) start.Environment["DOTNET_GCHeapHardLimit"] = $"{limit:x}";
+        _process = Process.Start(start)!;
         _process.OutputDataReceived += (_, line) =>
         {
             if (line.Data is { } text) onOutputLine?.Invoke(text);
@@ -41,6 +44,11 @@ internal sealed class ChildProcess : IDisposable
             return _process.WorkingSet64;
         }
     }
+
+    /// <summary>The resident memory without mapped files. Only Linux reports it.</summary>
+    public long PrivateBytes => 1024 * long.Parse(
+        File.ReadLines($"/proc/{_process.Id}/status").First(line => line.StartsWith("RssAnon:", StringComparison.Ordinal))[8..^2],
+        CultureInfo.InvariantCulture);
 
     public void Type(string line)
     {

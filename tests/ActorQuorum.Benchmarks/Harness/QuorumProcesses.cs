@@ -18,6 +18,8 @@ internal sealed class QuorumProcesses : ThreeProcesses
         foreach (var name in (string[])["n1", "n2", "n3"]) File.AppendAllText(_files.GetConfigPath(name), settings);
     }
 
+    public long? HeapBytes { get; init; }
+
     public override string Name => "ActorQuorum";
 
     public override string[] Endpoints { get; }
@@ -39,5 +41,6 @@ internal sealed class QuorumProcesses : ThreeProcesses
 
     private static string Command { get; } = Path.Combine(AppContext.BaseDirectory, "aq.dll");
 
-    protected override ChildProcess Launch(int index) => new("dotnet", [Command, "run", "-c", _files.GetConfigPath($"n{index + 1}")]);
+    protected override ChildProcess Launch(int index) =>
+        new("dotnet", [Command, "run", "-c", _files.GetConfigPath($"n{index + 1}")], heapBytes: HeapBytes);
 }

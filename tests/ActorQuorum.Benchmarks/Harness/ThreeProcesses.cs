@@ -9,7 +9,7 @@ namespace ActorQuorum.Benchmarks.Harness;
 internal abstract class ThreeProcesses : IDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(5);
     private readonly ChildProcess?[] _processes = new ChildProcess?[3];
 
     protected Workspace Files { get; } = new();
@@ -19,6 +19,8 @@ internal abstract class ThreeProcesses : IDisposable
     public abstract string[] Endpoints { get; }
 
     public IReadOnlyList<ChildProcess?> Processes => _processes;
+
+    public long DiskBytes => new DirectoryInfo(Files.Path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length);
 
     public void Start(int index) => _processes[index] = Launch(index);
 
