@@ -43,6 +43,8 @@ internal sealed class ValueActorRig
 
     public bool WantsSnapshot => _actors.Storage.Contains(ValuesMoved.Instance);
 
+    public void AppendUnappliedEntry() => _node.View.Core = _node.View.Core with { LastIndex = _rig.Index + 1 };
+
     public void Receive(PeerMessage message)
     {
         _actors.Tell(_actors.Context.Upkeep, new FromPeer(Other, message));

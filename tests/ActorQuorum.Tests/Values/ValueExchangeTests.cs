@@ -73,6 +73,19 @@ public sealed class ValueExchangeTests
         pieces[0].Bytes.ToArray().ShouldBe(s_value[400..]);
     }
 
+    [Fact]
+    public void A_member_does_not_refuse_a_value_that_may_still_be_in_its_log()
+    {
+        _actor.AppendUnappliedEntry();
+        _actor.Run(TimeSpan.Zero);
+        WantedValue applied = new("a"u8.ToArray(), 2, 0), later = new("b"u8.ToArray(), 3, 0);
+
+        _actor.Receive(new ValueRequest(8, [later]));
+        _actor.Receive(new ValueRequest(9, [applied, later]));
+
+        TakeSent<ValueReply>().Pieces.ShouldHaveSingleItem().Bytes.ToArray().ShouldBe(s_value);
+    }
+
     private ValueRequest AskForDamagedValue()
     {
         _rig.Damage("a");

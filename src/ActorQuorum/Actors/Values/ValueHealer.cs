@@ -211,7 +211,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
 }
 
 /// <summary>Supplies values to members whose copies are damaged. Each member has at most one request in progress.</summary>
-internal sealed class ValueDonor(Replica node, UpkeepDisk disk)
+internal sealed class ValueDonor(Replica node, UpkeepDisk disk, ValueStore values)
 {
     /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
     private const int MaxReplyBytes = 256 << 10;
@@ -222,10 +222,11 @@ internal sealed class ValueDonor(Replica node, UpkeepDisk disk)
     {
         if (!_serving.Add(from)) return;
         List<ValuePiece> pieces = [];
-        disk.Run(() => Read(request, pieces), () =>
+        var isCatchingUp = node.View.Core.LastIndex > node.View.State.AppliedIndex && values.Blocking is null;
+        disk.Run(() => Read(request, isCatchingUp, pieces), () =>
         {
             _serving.Remove(from);
-            node.Peers.Send(from, new ValueReply(request.Number, [.. pieces]));
+            if (pieces.Count > 0) node.Peers.Send(from, new ValueReply(request.Number, [.. pieces]));
         });
     }
 
@@ -243,10 +244,11 @@ internal sealed class ValueDonor(Replica node, UpkeepDisk disk)
         }
     }
 
-    private void Read(ValueRequest request, List<ValuePiece> pieces)
+    /// <summary>A value that may still be in this member's log gets no answer. After a refusal, it could be reported as lost.</summary>
+    private void Read(ValueRequest request, bool isCatchingUp, List<ValuePiece> pieces)
     {
         var (view, roomBytes) = (node.View.State.View, Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 2));
-        foreach (var wanted in request.Values.TakeWhile(_ => roomBytes > 0))
+        foreach (var wanted in request.Values.TakeWhile(wanted => roomBytes > 0 && !(isCatchingUp && wanted.Revision > view.Revision)))
         {
             var piece = Read(view, wanted);
             pieces.Add(piece with { Bytes = piece.Bytes[..Math.Min(piece.Bytes.Length, roomBytes)] });
