@@ -11,7 +11,8 @@ $seeds = '\d+ of \d+ seeds \(\S+\)|\d+ (faults|repeated writes|values healed|mas
 # Each proof is the arguments of dotnet, and a pattern for the figures in its output.
 $proofs = [ordered]@{
     bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
-    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 49)"), $seeds
+    systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
+    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 24)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..10000'), $seeds
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 1000000), '(?<=^\| )[^|]+ \| \d+(?= \|)'

@@ -7,6 +7,7 @@ namespace ActorQuorum.EndToEnd.Tests.AkkaClusters;
 public sealed class BankTests(ITestOutputHelper output)
 {
     [SkippableFact]
+    [Trait("Length", "long")]
     public async Task No_transfer_is_lost_or_doubled_by_a_kill_a_pause_and_a_partition()
     {
         var (folder, report) = await ChaosDriver.RunAsync("bank", "1", "3", $"{ChaosDriver.GetProgram("samples", "Bank")}.dll");

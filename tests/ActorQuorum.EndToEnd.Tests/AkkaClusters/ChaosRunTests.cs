@@ -8,6 +8,7 @@ namespace ActorQuorum.EndToEnd.Tests.AkkaClusters;
 public sealed class ChaosRunTests(ITestOutputHelper output)
 {
     [SkippableFact]
+    [Trait("Length", "long")]
     public async Task Five_processes_stay_one_cluster_after_a_partition_with_a_lost_quorum_and_after_a_long_pause()
     {
         var (folder, report) = await ChaosDriver.RunAsync("short", "1");

@@ -8,7 +8,7 @@ public sealed class ComposeTests
     private static readonly string[] s_members = ["n1", "n2", "n3"];
 
     [SkippableFact]
-    [Trait("Needs", "conda")]
+    [Trait("Length", "long")]
     public async Task Compose_accepts_the_file_and_publishes_only_on_loopback()
     {
         var compose = await ConfigFiles.StartTool("docker-compose", "-f", ConfigFiles.GetPath("compose.yaml"), "config", "--format", "json")

@@ -17,7 +17,7 @@ public sealed partial class KubernetesTests
     private static readonly JsonNode s_container = s_pod.At("containers/0");
 
     [SkippableFact]
-    [Trait("Needs", "conda")]
+    [Trait("Length", "long")]
     public async Task The_objects_pass_the_restricted_security_level_and_an_update_keeps_the_quorum()
     {
         Skip.IfNot(KubeApiServer.IsInstalled, KubeApiServer.SkipReason);

@@ -15,11 +15,15 @@ public abstract class PageRunTests(ITestOutputHelper output)
     private static readonly string[] s_tools = ["unshare", "ip", "script", "curl", "etcdctl"];
 
     /// <summary>Splits the pages into two parts that take about the same time, because only classes run in parallel.</summary>
-    public static TheoryData<string> GetPages(bool isFirstPart) =>
+    public static TheoryData<string> GetPages(string part) =>
     [
         .. Page.All.SelectMany(page => page.Blocks).Where(block => block.Language == "csharp" || block.Commands.Any())
-            .Select(block => block.Run).Distinct().Where(name => (string.CompareOrdinal(name, "docs/operate/r") < 0) == isFirstPart),
+            .Select(block => block.Run).Distinct().Where(name => GetPart(name) == part),
     ];
+
+    private static string GetPart(string name) =>
+        name.StartsWith("docs/operate/", StringComparison.Ordinal) ? nameof(Operate)
+        : name.StartsWith("docs/start/", StringComparison.Ordinal) || name == "README.md" ? nameof(Start) : nameof(Others);
 
     private async Task RunAsync(string name)
     {
@@ -64,17 +68,26 @@ public abstract class PageRunTests(ITestOutputHelper output)
         return steps;
     }
 
-    public sealed class FirstPart(ITestOutputHelper output) : PageRunTests(output)
+    public sealed class Start(ITestOutputHelper output) : PageRunTests(output)
     {
         [SkippableTheory]
-        [MemberData(nameof(GetPages), true)]
+        [MemberData(nameof(GetPages), nameof(Start))]
         public Task The_commands_and_programs_work(string page) => RunAsync(page);
     }
 
-    public sealed class SecondPart(ITestOutputHelper output) : PageRunTests(output)
+    [Trait("Length", "long")]
+    public sealed class Operate(ITestOutputHelper output) : PageRunTests(output)
     {
         [SkippableTheory]
-        [MemberData(nameof(GetPages), false)]
+        [MemberData(nameof(GetPages), nameof(Operate))]
+        public Task The_commands_and_programs_work(string page) => RunAsync(page);
+    }
+
+    [Trait("Length", "long")]
+    public sealed class Others(ITestOutputHelper output) : PageRunTests(output)
+    {
+        [SkippableTheory]
+        [MemberData(nameof(GetPages), nameof(Others))]
         public Task The_commands_and_programs_work(string page) => RunAsync(page);
     }
 }

@@ -133,7 +133,9 @@ internal sealed class CliProcess : IAsyncDisposable
         RedirectStandardInput = true,
         RedirectStandardOutput = true,
         RedirectStandardError = true,
-        Environment = { ["NO_COLOR"] = "1", ["ETCDCTL_API"] = "3" },
+
+        // The test runner's own setting for the JIT would slow the start of each process.
+        Environment = { ["NO_COLOR"] = "1", ["ETCDCTL_API"] = "3", ["DOTNET_TC_CallCountingDelayMs"] = null },
     };
 
     private static void Append(List<string> lines, string? line)

@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace ActorQuorum.EndToEnd.Tests.Kubernetes;
 
 /// <summary>Kubernetes moves from etcd to ActorQuorum (docs/start/from-etcd.md).</summary>
-[Trait("Needs", "conda")]
+[Trait("Length", "long")]
 public sealed class MoveKubernetesTests
 {
     private const string Objects = "namespaces,configmaps,secrets,deployments,services,events,clusterroles";

@@ -9,6 +9,7 @@ public sealed class PatroniTests(ITestOutputHelper output)
     private const int Rows = 200;
 
     [SkippableFact]
+    [Trait("Length", "long")]
     public async Task No_acknowledged_row_is_lost_when_leaders_are_killed()
     {
         Skip.IfNot(DatabasePrograms.AreInstalled, DatabasePrograms.SkipReason);

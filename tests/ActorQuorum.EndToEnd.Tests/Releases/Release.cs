@@ -11,7 +11,7 @@ namespace ActorQuorum.EndToEnd.Tests.Releases;
 /// <param name="Level">The highest feature level that it supports.</param>
 internal sealed record Release(string Commit, string Command, int Level)
 {
-    /// <summary>The releases that are tested, oldest first. Each adds a build and a rolling upgrade to CI.</summary>
+    /// <summary>The releases that are tested, oldest first. Each adds a build and a rolling upgrade to the long tests.</summary>
     public static readonly IReadOnlyList<Release> All =
         [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5)];
 

@@ -31,13 +31,18 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         Release.Last.Level.ShouldBeGreaterThanOrEqualTo(FeatureLevel.Current - 1, "Add the newest commit of main to Release.All.");
 
     /// <summary>The first release does not use Akka.Remote, so its clusters are upgraded all at once.</summary>
-    public static TheoryData<string> Commits => [.. Release.All.Skip(1).Select(release => release.Commit)];
+    public static TheoryData<string> OlderCommits => [.. Release.All.Skip(1).SkipLast(1).Select(release => release.Commit)];
+
+    [Fact]
+    public Task The_last_release_is_upgraded_under_writes_a_lock_and_a_watch() => UpgradeAsync(Release.Last);
 
     [Theory]
-    [MemberData(nameof(Commits))]
-    public async Task A_release_is_upgraded_under_writes_a_lock_and_a_watch(string commit)
+    [Trait("Length", "long")]
+    [MemberData(nameof(OlderCommits))]
+    public Task An_older_release_is_upgraded_too(string commit) => UpgradeAsync(Release.All.Single(each => each.Commit == commit));
+
+    private async Task UpgradeAsync(Release release)
     {
-        var release = Release.All.Single(each => each.Commit == commit);
         var old = await release.BuildAsync();
         var (n1, n2, n3) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
         foreach (var node in Cluster.Nodes) node.Library = old;
@@ -93,6 +98,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_release_below_the_level_neither_starts_on_its_data_nor_joins()
     {
         var old = await Release.All.Last(release => release.Level == FeatureLevel.Initial).BuildAsync();

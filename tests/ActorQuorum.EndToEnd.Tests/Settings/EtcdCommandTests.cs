@@ -63,7 +63,7 @@ public sealed class EtcdCommandTests : IDisposable
     }
 
     [SkippableFact]
-    [Trait("Needs", "conda")]
+    [Trait("Length", "long")]
     public async Task The_manifest_that_kubeadm_writes_changes_only_its_command()
     {
         Skip.If(CliProcess.Find("kubeadm") is null || CliProcess.Find("etcdctl") is null, "kubeadm or etcdctl is not installed.");

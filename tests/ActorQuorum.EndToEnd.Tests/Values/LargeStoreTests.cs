@@ -35,6 +35,7 @@ public sealed class LargeStoreTests : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_store_larger_than_the_heap_is_copied_restarted_saved_and_emptied()
     {
         var (n1, n2, n3) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
