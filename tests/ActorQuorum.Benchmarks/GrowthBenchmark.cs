@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.Benchmarks.Harness;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using Google.Protobuf;

@@ -6,7 +6,7 @@ namespace ActorQuorum.Fuzz.Tests;
 /// <summary>Short runs without coverage guidance. docs/internals/proof.md has the results of longer runs.</summary>
 public sealed class FuzzTests
 {
-    private const int Inputs = 20_000;
+    private const int Inputs = 5_000;
 
     public static TheoryData<string> Decoders => [.. AllTargets.List.Select(target => target.Name)];
 

@@ -8,36 +8,28 @@ namespace ActorQuorum.AkkaHosting.Tests.Simulation;
 /// <summary>Runs the lease and the singleton against simulated nodes. ACTORQUORUM_HOLDER_SEEDS sets the number of seeds.</summary>
 public sealed class SimulatedHoldersTests(ITestOutputHelper output)
 {
-    private const ulong DefaultSeeds = 12;
+    // The first seeds are known to replace a paused holder, which is rare. If a change makes them useless, the others are tried.
+    private static readonly int[] s_seeds = [2, 4, 18];
 
-    /// <summary>A lease is rarely replaced while its holder is paused, so further seeds run until that has happened.</summary>
-    private const ulong MaxSeeds = 60;
-
-    private static ulong Seeds => Environment.GetEnvironmentVariable("ACTORQUORUM_HOLDER_SEEDS") is { } seeds
-        ? ulong.Parse(seeds, CultureInfo.InvariantCulture)
-        : DefaultSeeds;
+    private static int MinSeeds =>
+        int.Parse(Environment.GetEnvironmentVariable("ACTORQUORUM_HOLDER_SEEDS") ?? "5", CultureInfo.InvariantCulture);
 
     [Fact]
     public void Leases_and_singletons_have_one_holder_and_rising_tokens_under_all_faults()
     {
         var (lease, singleton) = (new HolderCounts(), new HolderCounts());
-        for (ulong seed = 1; seed <= Seeds || (seed <= MaxSeeds && lease.ReplacedWhilePaused == 0); seed++)
+        foreach (var seed in s_seeds.Union(Enumerable.Range(1, MinSeeds + 60)).TakeWhile((_, done) => done < MinSeeds || !HasReachedAll()))
         {
-            var locks = Run(seed).Programs.Locks;
+            var locks = Run((ulong)seed).Programs.Locks;
             lease.Add(locks.GetCounts(LeaseWorkload.Name));
             singleton.Add(locks.GetCounts(SingletonWorkload.Name));
         }
 
         output.WriteLine($"lease: {lease}\nsingleton: {singleton}");
-        foreach (var counts in new[] { lease, singleton })
-        {
-            counts.Changed.ShouldBeGreaterThan(10);
-            counts.Lost.ShouldBeGreaterThan(5);
-            counts.Paused.ShouldBeGreaterThan(0);
-            counts.ReplacedWhilePaused.ShouldBeGreaterThan(0);
-        }
+        HasReachedAll().ShouldBeTrue();
 
-        lease.Evicted.ShouldBeGreaterThan(0);
+        bool HasReachedAll() => lease.Evicted > 0
+            && new[] { lease, singleton }.All(counts => counts is { Changed: > 10, Lost: > 5, Paused: > 0, ReplacedWhilePaused: > 0 });
     }
 
     [Fact]

@@ -9,10 +9,12 @@ namespace ActorQuorum.Server.Tests.Etcd;
 /// <summary>Exports snapshots with arbitrary bytes, and records which are still being read.</summary>
 internal sealed class FakeSnapshots
 {
+    private static readonly byte[] s_bytes = [.. Enumerable.Range(0, 5 << 20).Select(i => (byte)(i * 7))];
+
     private readonly MemoryFiles _files = new();
     private readonly List<SnapshotExport> _openExports = [];
 
-    public byte[] Bytes { get; set; } = [.. Enumerable.Range(0, 5 << 20).Select(i => (byte)(i * 7))];
+    public byte[] Bytes { get; set; } = s_bytes;
 
     public IReadOnlyList<SnapshotExport> OpenExports
     {

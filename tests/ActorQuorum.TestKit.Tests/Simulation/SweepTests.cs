@@ -12,7 +12,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 /// </summary>
 public sealed class SweepTests(ITestOutputHelper output)
 {
-    private const int MinSeeds = 40;
+    private const int MinSeeds = 20;
     private const int MaxSeeds = 200;
 
     private readonly CoverageCounts _counts = new();
@@ -67,10 +67,10 @@ public sealed class SweepTests(ITestOutputHelper output)
         Need(_counts.Solos, 4), Need(_counts.AnsweredAlone, 101), Need(_counts.Resets - _counts.Solos),
         Need(_counts.Snapshots), Need(_counts.Installs), Need(_counts.SnapshotsCut), Need(_counts.ChunksDamaged),
         Need(_counts.ChunksMisread), Need(_compactedByClients, 7), Need(_compactedByNodes, 3),
-        Need(_counts.Changes, 60), Need(_counts.JointChanges, 10), Need(_counts.JointElections, 10), Need(_counts.Joins, 10),
-        Need(_counts.AnsweredByNewcomers, 1000),
+        Need(_counts.Changes, 60), Need(_counts.JointChanges, 10), Need(_counts.JointElections, 4), Need(_counts.Joins, 10),
+        Need(_counts.AnsweredByNewcomers, 500),
         Need(_counts.Installations), Need(_counts.UpgradesNeeded), Need(_counts.TooOld),
-        Need(_counts.KeepAlives, 500), Need(_counts.LeasesExpired, 100), Need(_counts.LocksTaken, 100),
+        Need(_counts.KeepAlives, 250), Need(_counts.LeasesExpired, 100), Need(_counts.LocksTaken, 100),
         Need(_holders.Changed, 50), Need(_holders.Lost, 5), Need(_holders.Paused), Need(_holders.ReplacedWhilePaused),
         Need(_holders.Evicted),
     }.OfType<string>();

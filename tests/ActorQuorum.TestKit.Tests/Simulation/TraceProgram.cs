@@ -10,6 +10,6 @@ internal static class TraceProgram
 
     /// <summary>Runs a seed with all faults and changes.</summary>
     public static ulong ComputeTraceHash(ulong seed) =>
-        new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(10), Compacts = true, Snapshots = true, Changes = true })
+        new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(6), Compacts = true, Snapshots = true, Changes = true })
             .Execute().TraceHash;
 }

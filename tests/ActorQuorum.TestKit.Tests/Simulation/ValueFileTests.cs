@@ -5,17 +5,19 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 
 public sealed class ValueFileTests
 {
-    private const int MaxSeeds = 100;
+    // The first seeds are known to reach the rare paths. If a change makes them useless, the others are tried.
+    private static readonly int[] s_seeds = [5, 11, 12, 14, 17, 35, .. Enumerable.Range(1, 100)];
 
     [Fact]
     public void A_range_of_seeds_reaches_each_path_of_the_values_on_disk()
     {
         var counts = new ValueCounts();
-        for (var seed = 1UL; seed <= MaxSeeds && FindMissed(counts).Any(); seed++)
+        foreach (var seed in s_seeds.Distinct().TakeWhile(_ => FindMissed(counts).Any()))
         {
             counts.Add(new SimulationRun(new()
             {
-                Seed = seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), ValueFiles = true, Compacts = true, Snapshots = true,
+                Seed = (ulong)seed, Nodes = 3, Duration = TimeSpan.FromSeconds(10), ValueFiles = true, Compacts = true,
+                Snapshots = true,
 
                 // Other faults mostly keep the damage from blocking a write.
                 Faults = seed % 2 == 0 ? [FaultKind.DamageValues] :
