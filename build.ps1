@@ -20,7 +20,7 @@ switch ($Target) {
     'test'    { dotnet test ActorQuorum.sln }
     'test-slow' {
         $status = 0
-        foreach ($project in 'EndToEnd', 'Mutants', 'Browser') {
+        foreach ($project in 'Formats', 'EndToEnd', 'Mutants', 'Browser') {
             dotnet test "tests/ActorQuorum.${project}.Tests"
             if ($LASTEXITCODE -ne 0) { $status = 1 }
         }

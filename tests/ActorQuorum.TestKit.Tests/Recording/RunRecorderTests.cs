@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Tests.Recording;
 public sealed class RunRecorderTests
 {
     private static readonly SimulationOptions s_options =
-        new() { Seed = 4, Duration = TimeSpan.FromSeconds(5), Compacts = true, Snapshots = true, Changes = true, Leases = true };
+        new() { Seed = 4, Nodes = 3, Duration = TimeSpan.FromSeconds(5), Compacts = true, Snapshots = true, Changes = true, Leases = true };
 
     [Fact]
     public void Recording_does_not_change_a_run()

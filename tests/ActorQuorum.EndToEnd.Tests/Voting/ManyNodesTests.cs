@@ -1,7 +1,8 @@
 using ActorQuorum.TestKit.Voting;
 
-namespace ActorQuorum.Voting.Tests.Simulations;
+namespace ActorQuorum.EndToEnd.Tests.Voting;
 
+/// <summary>These nodes are simulated. A hundred of them take too long for the default suite.</summary>
 [Trait("Row", "QC-13")]
 public sealed class ManyNodesTests
 {
