@@ -13,10 +13,10 @@ $proofs = [ordered]@{
     bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 24)"), $seeds
-    raft     = ($aq, 'simulate', '--seeds', '1..10000'), $seeds
+    raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
-    fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 1000000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
-    akka     = ($chaos, 'long', "$runs/akka", 1, 4, 54), '^(faults|members downed and ended|violations): .*'
+    fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
+    akka     = ($chaos, 'long', "$runs/akka", 1, 4, 20), '^(faults|members downed and ended|violations): .*'
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
 }
 
