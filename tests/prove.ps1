@@ -44,7 +44,7 @@ foreach ($name in $names) {
     Write-Output "dotnet $arguments"
     $lines = @()
     dotnet @arguments | Tee-Object -Variable lines
-    $result = if ($LASTEXITCODE -eq 0) { 'passed' } else { $status = 1; 'FAILED' }
+    $result = if ($LASTEXITCODE -eq 0 -and -not ($lines -match 'Skipped: +[1-9]')) { 'passed' } else { $status = 1; 'FAILED' }
     $figures = $lines | ForEach-Object { [regex]::Matches($_, $pattern) } | ForEach-Object { $_.Value -replace ' \|', ':' }
     $table += "| $name | $result | $($figures -join ', ') |"
 }

@@ -33,9 +33,7 @@ public sealed class DamagedValueTests
         var save = await SaveAsync(cluster, n3, "damaged");
         save.Errors.ShouldContain("a value on this member's disk is damaged", customMessage: save.ToString());
 
-        // A member supplies only the values that it has replayed.
         await cluster.StartAsync();
-        foreach (var node in cluster.Nodes) await node.ReadAsync("none");
         await values.VerifyAsync(n3);
         await Eventually.HoldsAsync(
             "the backup has no damaged value",

@@ -84,6 +84,10 @@ public sealed class ValueExchangeTests
         _actor.Receive(new ValueRequest(9, [applied, later]));
 
         TakeSent<ValueReply>().Pieces.ShouldHaveSingleItem().Bytes.ToArray().ShouldBe(s_value);
+
+        _actor.Run(TimeSpan.FromSeconds(10));
+        _actor.Receive(new ValueRequest(10, [later]));
+        TakeSent<ValueReply>().Pieces.ShouldHaveSingleItem().Bytes.IsEmpty.ShouldBeTrue("a member that makes no progress refuses");
     }
 
     private ValueRequest AskForDamagedValue()

@@ -77,7 +77,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-7")]
-    public void A_killed_node_is_reported_as_lost()
+    public void A_killed_node_counts_as_lost()
     {
         StartThreeAndElect();
         _cluster["C"].Crash();
@@ -88,7 +88,7 @@ public sealed class ScenarioTests
 
     [Fact]
     [Trait("Row", "QC-6")]
-    public void A_node_that_left_is_not_reported_as_lost()
+    public void A_node_that_left_does_not_count_as_lost()
     {
         StartThreeAndElect();
         _cluster["C"].Leave();

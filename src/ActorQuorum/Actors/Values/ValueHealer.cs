@@ -91,7 +91,8 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
             List<Attempt> batch =
             [
                 .. attempts.Where(attempt => !attempt.RefusedBy.Contains(to)).Take(ValueMessage.MaxValues)
-                    .TakeWhile((attempt, at) => (keyBytes += attempt.Version.Key.Length) <= MaxKeyBytes || at == 0),
+                    .TakeWhile((attempt, at) => (keyBytes += attempt.Version.Key.Length) <= MaxKeyBytes || at == 0)
+                    .OrderBy(attempt => attempt.Version.ModRevision),
             ];
             if (batch.Count == 0 || !node.Peers.Send(to, new ValueRequest(_number, [.. batch.Select(attempt => attempt.Wanted)]))) continue;
             _request = (to, batch, context.Now);
@@ -211,18 +212,24 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
 }
 
 /// <summary>Supplies values to members whose copies are damaged. Each member has at most one request in progress.</summary>
-internal sealed class ValueDonor(Replica node, UpkeepDisk disk, ValueStore values)
+internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values)
 {
     /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
     private const int MaxReplyBytes = 256 << 10;
 
+    /// <summary>A member that applies nothing for this long may never catch up, as when its snapshot needs the value.</summary>
+    private static readonly TimeSpan s_maxStall = TimeSpan.FromSeconds(10);
+
     private readonly HashSet<MemberId> _serving = [];
+    private (long AppliedIndex, TimeSpan SeenAt) _progress = (-1, default);
 
     public void OnRequest(MemberId from, ValueRequest request)
     {
         if (!_serving.Add(from)) return;
         List<ValuePiece> pieces = [];
-        var isCatchingUp = node.View.Core.LastIndex > node.View.State.AppliedIndex && values.Blocking is null;
+        var applied = node.View.State.AppliedIndex;
+        if (_progress.AppliedIndex != applied) _progress = (applied, context.Now);
+        var isCatchingUp = node.View.Core.LastIndex > applied && values.Blocking is null && context.Now - _progress.SeenAt < s_maxStall;
         disk.Run(() => Read(request, isCatchingUp, pieces), () =>
         {
             _serving.Remove(from);

@@ -30,7 +30,7 @@ internal sealed class ValueKeeper
         _reclaimer = new(context, node, disk, taker, values);
         _checker = new(context, node, disk, values);
         _healer = new(context, node, disk, values);
-        _donor = new(node, disk, values);
+        _donor = new(context, node, disk, values);
         _report = new(context, node, disk, values.Damaged.Lost);
         values.New.Drained = () => context.Storage.Tell(ApplyMore.Instance);
         context.IsUpkeepBusy = IsBusy;
