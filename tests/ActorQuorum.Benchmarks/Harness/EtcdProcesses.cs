@@ -1,6 +1,6 @@
 namespace ActorQuorum.Benchmarks.Harness;
 
-/// <summary>A three-member etcd cluster with default settings.</summary>
+/// <summary>A three-member etcd cluster with default settings, but room for large stores.</summary>
 internal sealed class EtcdProcesses : ThreeProcesses
 {
     private const int ClientBase = 23_200;
@@ -17,7 +17,7 @@ internal sealed class EtcdProcesses : ThreeProcesses
         [
             $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}",
             $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
-            $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}",
+            $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", "--quota-backend-bytes=8000000000",
             $"--initial-cluster={string.Join(',', Enumerable.Range(0, 3).Select(i => $"n{i + 1}={GetPeerUrl(i)}"))}",
         ]);
     }

@@ -14,7 +14,7 @@ public abstract class PageRunTests(ITestOutputHelper output)
 
     private static readonly string[] s_tools = ["unshare", "ip", "script", "curl", "etcdctl"];
 
-    /// <summary>Splits the pages into three parts that take about the same time, because only classes run in parallel.</summary>
+    /// <summary>Splits the pages into three parts, because only classes run in parallel. CI runs the first.</summary>
     public static TheoryData<string> GetPages(string part) =>
     [
         .. Page.All.SelectMany(page => page.Blocks).Where(block => block.Language == "csharp" || block.Commands.Any())
