@@ -91,12 +91,14 @@ public sealed class GiveUpTests
     public async Task A_write_that_a_running_member_has_applied_is_kept_or_discarded_everywhere(bool isAppliedAfterTheSurvey)
     {
         await using var cluster = new UncachedCluster(3);
-
-        // A leader that has applied the write would keep it, so n3 must not win an election, even on a busy machine.
-        await cluster.StartAllAsync(options => options.Name != "n3" ? options : options with
+        await cluster.StartAllAsync(options => options.Name == "n3" ? options with { Election = new() { Priority = 0 } } : options);
+        if (isAppliedAfterTheSurvey)
         {
-            Election = new() { Priority = 0, Timeout = isAppliedAfterTheSurvey ? TimeSpan.FromMinutes(10) : options.Election.Timeout },
-        });
+            // A blocked leader hands over, and a leader that has applied the write would keep it. A learner cannot lead.
+            await cluster["n1"].DetachAsync([cluster["n3"].Status.Self.Id]).InTime();
+            await cluster["n1"].AttachLearnersAsync([cluster.GetOptions("n3").Members[2]]).InTime();
+        }
+
         var value = await cluster.PutAsync("a");
         var (ahead, others) = ("n3", s_names[..2]);
         foreach (var name in others) await cluster.ExportAsync(name);
@@ -109,7 +111,6 @@ public sealed class GiveUpTests
 
         if (isAppliedAfterTheSurvey)
         {
-            await Eventually.ShouldBeAsync(() => others.Any(name => cluster[name].Status.Role == Role.Leader), "a blocked member leads");
             var command = new GiveUpCommand(cluster["n1"].Status.AppliedIndex + 1, [("a"u8.ToArray(), 2)]);
             await cluster["n1"].ProposeAsync(command.Encode()).InTime();
             foreach (var name in s_names) (await cluster.GetAsync(name, "a"), await cluster.GetAsync(name, "b")).ShouldBe((null, null));
