@@ -117,9 +117,11 @@ public sealed class SourceTests : IDisposable
     public async Task Config_check_warns_about_an_open_address_of_the_constant_election(string listen, bool isOpen)
     {
         var check = await CliProcess.RunAsync(
-            "config", "check", "-c", WriteAppSettings(), "--set", "election.protocol=constant", "--set", $"discovery.listen={listen}");
+            "config", "check", "-c", WriteAppSettings(), "-n", "n1",
+            "--set", "election.protocol=constant", "--set", $"discovery.listen={listen}");
 
         check.ExitCode.ShouldBe(0, check.ToString());
+        check.Output.ShouldMatch("node.name = \"n1\" +# --name\n");
         check.Errors.Contains($"peers need TLS at {listen}", StringComparison.Ordinal).ShouldBe(isOpen, check.ToString());
     }
 

@@ -13,6 +13,7 @@ internal static class EffectiveSettings
     public const string Default = "default";
 
     private const string Hidden = "(hidden)";
+    private const string NameKey = ReferenceConfiguration.RootKey + ".node.name";
 
     /// <summary>Returns every key of <c>actorquorum</c>, and the keys of <c>akka</c> that a source sets.</summary>
     /// <param name="sources">The sources.</param>
@@ -21,6 +22,8 @@ internal static class EffectiveSettings
     {
         var (node, akka) = new MergedSettings(sources).Resolve(sources.NodeName);
         var settings = List([ReferenceConfiguration.RootKey], new(node.Origin, node), options);
+        if (sources.NodeName is not null)
+            settings = settings.Select(setting => setting.Key == NameKey ? setting with { Source = "--name" } : setting);
         return akka is null ? settings : settings.Concat(List([AkkaKeys.Root], akka, options));
     }
 

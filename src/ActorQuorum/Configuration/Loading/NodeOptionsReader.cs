@@ -114,7 +114,9 @@ public static class NodeOptionsReader
         var names = string.Join(", ", members?.Select(m => m.Name) ?? []);
         var name = node.OptionalText("name")
             ?? throw node.Error(
-                "name", "is missing: set it, or start with -n NAME" + (members is null ? "." : $"; the members are {names}."));
+                "name",
+                "is missing: set it, or start with -n NAME" + (members is null ? "." : $"; the members are {names}.")
+                + " A program can pass the name to NodeOptionsReader.Load.");
         if (MembersReader.ValidateName(name) is { } reason) throw node.Error("name", reason);
         if (members is null || members.Any(m => m.Name == name)) return name;
         var source = nodeName is null ? "" : " (from the command line)";
