@@ -96,7 +96,7 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
     private async Task RunAsync(NodeRole role, string actorName, CancellationToken leadershipToken)
     {
         var actor = system.ActorOf(props(role.Term), actorName);
-        var stopped = TerminationWatch.WaitAsync(actor);
+        var stopped = TerminationWatch.WaitAsync(system, actor);
         _log.Info("The singleton {0} is starting as {1}", name, actor.Path);
         long revision;
         try

@@ -13,12 +13,17 @@ internal sealed class TerminationWatch(IActorRefProvider provider) : MinimalActo
 
     public override IActorRefProvider Provider => provider;
 
-    public static async Task WaitAsync(IActorRef actor)
+    /// <summary>Also ends with the actor system, which may stop without sending the notification.</summary>
+    public static async Task WaitAsync(ActorSystem system, IActorRef actor)
     {
         var watched = (IInternalActorRef)actor;
         var watch = new TerminationWatch(watched.Provider);
+        using var ended = new CancellationTokenSource();
+        _ = system.WhenTerminated.ContinueWith(
+            _ => watch._stopped.TrySetResult(), ended.Token, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         watched.SendSystemMessage(new Watch(watched, watch));
         await watch._stopped.Task.AnyContext();
+        await ended.SignalAsync().AnyContext();
     }
 
     public override void SendSystemMessage(ISystemMessage message)

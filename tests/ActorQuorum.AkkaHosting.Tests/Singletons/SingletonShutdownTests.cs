@@ -1,3 +1,4 @@
+using ActorQuorum.AkkaHosting.Singletons;
 using ActorQuorum.AkkaHosting.Tests.Harness;
 using Akka;
 using Akka.Actor;
@@ -7,6 +8,19 @@ namespace ActorQuorum.AkkaHosting.Tests.Singletons;
 
 public sealed class SingletonShutdownTests
 {
+    [Fact]
+    public async Task The_wait_for_a_singleton_ends_with_its_system_although_no_notification_arrives()
+    {
+        var system = (ExtendedActorSystem)ActorSystem.Create("shop", "akka { loglevel = OFF, stdout-loglevel = OFF }");
+        var silent = new TerminationWatch(system.Provider);
+        var waiting = TerminationWatch.WaitAsync(system, silent);
+        waiting.IsCompleted.ShouldBeFalse();
+
+        system.Abort();
+
+        await waiting.InTime();
+    }
+
     [Fact]
     public async Task A_quorum_singleton_moves_while_its_old_system_is_still_shutting_down()
     {
