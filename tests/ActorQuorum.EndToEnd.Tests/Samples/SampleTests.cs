@@ -1,3 +1,4 @@
+using System.Globalization;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Tests.Common;
 
@@ -75,13 +76,15 @@ public sealed class SampleTests : IAsyncLifetime
         var program = Path.Combine(Repository.Root, "samples", "AkkaCluster", "bin", output.Parent!.Name, output.Name, "AkkaCluster");
         var nodes = Programs.StartThree(program, "", $"--akka-ports={FreePorts.BasePort()}");
         foreach (var node in nodes) await node.WaitForOutputAsync("sees 3 members");
-        await Eventually.HoldsAsync("billing runs", () => nodes.Any(IsBilling), Programs.ToString);
-        var first = nodes.Single(IsBilling);
+        await Eventually.HoldsAsync("billing runs", () => nodes.Max(GetToken) > 0, Programs.ToString);
+
+        // An election may already have moved it.
+        var (first, token) = nodes.Select(node => (node, Token: GetToken(node))).MaxBy(each => each.Token);
         CliProcess[] others = [.. nodes.Where(node => node != first)];
 
         // To the other nodes, a paused process looks like a network partition.
         Signals.Send(first.Id, Signals.Stop);
-        await Eventually.HoldsAsync("billing runs on another node", () => others.Count(IsBilling) == 1, Programs.ToString);
+        await Eventually.HoldsAsync("billing runs on another node", () => others.Max(GetToken) > token, Programs.ToString);
         foreach (var node in others) await node.WaitForOutputAsync("sees 2 members");
     }
 
@@ -97,5 +100,7 @@ public sealed class SampleTests : IAsyncLifetime
         sample.Output.Trim().ShouldBe("hello, from the Leader n1");
     }
 
-    private static bool IsBilling(CliProcess node) => node.Output.Contains("billing runs", StringComparison.Ordinal);
+    private static long GetToken(CliProcess node) => node.Output.Split('\n')
+        .Where(line => line.StartsWith("billing runs", StringComparison.Ordinal))
+        .Select(line => long.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture)).LastOrDefault();
 }
