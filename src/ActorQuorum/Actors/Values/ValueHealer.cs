@@ -217,7 +217,7 @@ internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk dis
     /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
     private const int MaxReplyBytes = 256 << 10;
 
-    /// <summary>A member that applies nothing for this long may never catch up, as when its snapshot needs the value.</summary>
+    /// <summary>A member that applies nothing for this long may never catch up: its snapshot may need the lost value.</summary>
     private static readonly TimeSpan s_maxStall = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<MemberId> _serving = [];
@@ -251,7 +251,7 @@ internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk dis
         }
     }
 
-    /// <summary>A value that may still be in this member's log gets no answer. After a refusal, it could be reported as lost.</summary>
+    /// <summary>A value that may still be in this member's log gets no answer. A refusal could make it count as lost.</summary>
     private void Read(ValueRequest request, bool isCatchingUp, List<ValuePiece> pieces)
     {
         var (view, roomBytes) = (node.View.State.View, Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 2));
