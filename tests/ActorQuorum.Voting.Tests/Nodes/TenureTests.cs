@@ -23,6 +23,7 @@ public sealed class TenureTests : IAsyncLifetime
         var optionsOfB = _network.CreateOptions("B") with { DataDirectory = shell.GetPath("b") };
         var a = await _network.StartAsync(_network.CreateOptions("A") with { Roles = new() { OnLeader = up, OnFollower = down } });
         await VotingNetwork.UntilMasterAsync(a);
+        await VotingNetwork.UntilAsync(() => File.Exists(log) && File.ReadAllText(log).EndsWith('\n'), "on-leader has run");
         var b = await _network.StartAsync(optionsOfB);
         await VotingNetwork.UntilMasterAsync(a, b);
         var c = await _network.StartAsync("C");
