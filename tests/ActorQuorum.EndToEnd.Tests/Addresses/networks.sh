@@ -25,8 +25,10 @@ member() { echo "actorquorum.cluster.members.$1 { peer = \"$2\", client = \"$3\"
 configure() { printf '%s\n' 'actorquorum { cluster.id = test, election.timeout = 1s }' "${@:2}" >"$1.conf"; }
 start() { : >"$1.log"; aq run -c "$1.conf" -n "$1" &>"$1.log" & pids[$1]=$!; }
 stop() { for name; do kill -9 "${pids[$name]}"; wait "${pids[$name]}" 2>/dev/null || true; done; }
-lists() { aq members -o simple --endpoints "$1" >members.log && grep -F "$2" members.log && ! grep -F //0.0.0.0 members.log; }
-put() { eventually aq get "$1"; aq put "$@" --timeout 60s; }
+# Exit code 3 means that there is no connection or no leader yet.
+when_ready() { until aq "$@" &>answer.log; do (($? == 3 && SECONDS < 100)) || fail "aq $*"; done; }
+lists() { when_ready members -o simple --endpoints "$1"; grep -F "$2" answer.log && ! grep -F //0.0.0.0 answer.log; }
+put() { when_ready get "$1"; aq put "$@" --timeout 60s; }
 change_members() { until aq member "$@" --timeout 60s &>step.log; do expect 'change is in progress'; done; }
 
 # As in a StatefulSet: all members have the same port, names appear late, and a name can still lead to another member.

@@ -9,7 +9,7 @@ add_printed_tls_settings() { sed -n '/{$/,/^}/p' step.log >>cluster.conf; }
 can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 1; }
 # With the default timeout, a short stall on a busy machine causes an election.
 steady_leader() { echo 'actorquorum.election.timeout = 2s' | tee -a "$@" >/dev/null; }
-has_no_learner() { etcdctl --endpoints 127.0.0.1:2391 member list >members && ! grep 'true$' members; }
+has_no_learner() { when_ready etcdctl --endpoints 127.0.0.1:2391 member list; ! grep 'true$' step.log; }
 transfer_answers() {
   curl --retry 60 --retry-delay 1 -w '%{http_code}' -X PUT "127.0.0.1:5001/accounts/ann/transfers/$2" | grep -x "$1" || fail "$*"
 }
@@ -58,13 +58,14 @@ case $page in
   docs/start/from-etcd.md)
     command -v etcd >/dev/null || { echo 'skip (etcd is not installed): the whole page'; exit; }
     spawn etcd 'etcd --listen-client-urls http://127.0.0.1:2379 --advertise-client-urls http://127.0.0.1:2379'
-    eventually etcdctl put greeting hello
+    when_ready etcdctl put greeting hello
     run 'snapshot save'
     kill "${pids[etcd]}"
     wait "${pids[etcd]}" || true
     run 'snapshot status' 'keys +1'
     for name in n1 n2 n3; do start "aq run -c $name" $name 'serving clients'; done
-    eventually sh -c 'etcdctl --endpoints 127.0.0.1:2393 get greeting | grep hello' ;;
+    when_ready etcdctl --endpoints 127.0.0.1:2393 get greeting
+    expect hello ;;
   docs/dotnet/akka-cluster.md)
     start csharp-1 app 'cart-7 has a book'
     stop app
@@ -77,7 +78,8 @@ case $page in
     rm -r data
     cp json-1 appsettings.json
     start csharp-4 app 'Application started'
-    eventually curl 127.0.0.1:5000/leader
+    when_ready aq get greeting
+    curl 127.0.0.1:5000/leader
     run /ready Healthy
     run /v3/kv/range aGVsbG8=
     delete_all() { curl -s -o /dev/null -w '%{http_code}' -H 'Host: 127.0.0.1:2391' "$1" -d '{"key":"AA==","range_end":"AA=="}' || true; }
@@ -129,8 +131,7 @@ case $page in
     cat hocon-1 >>cluster.conf
     start 'aq run' n3 'follows|is the leader'
     await n3 'serving clients'
-    replace 'aq status' 'eventually aq status'
-    eventually aq get greeting --endpoints 10.0.0.4:2391
+    when_ready aq get greeting --endpoints 10.0.0.4:2391
     run 'aq status'
     stop n1 n2 n3
     ip address flush dev eth0
@@ -146,7 +147,8 @@ case $page in
     stop n1 n2 n3
     sed -i /peers.dial/d cluster.conf
     nodes n1 n3
-    eventually sh -c 'aq get greeting | grep hello' ;;
+    when_ready aq get greeting
+    expect hello ;;
   docs/operate/monitor.md)
     one_node
     start curl overview '"n1"' ;;
@@ -170,18 +172,18 @@ case $page in
     stop n3
     rm -r data/n3
     start n3.conf n3 'follows|is the leader'
-    eventually can_write
+    when_ready can_write
     when_settled aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner
     start n4.conf n4 'follows|is the leader'
     stop n3 n4
     rm -r data/n4
-    eventually can_write
+    when_ready can_write
     when_settled aq member remove n4
     start n4.conf n4 'follows|is the leader'
     stop n1 n2 n4
     confirm 'aq recover'
     start 'aq recover' n1 'serving clients'
-    eventually can_write
+    when_ready can_write
     confirm 'aq reset'
     start 'aq run -c n2.conf' n2 'follows n1|n1 is the leader' ;;
   docs/operate/security.md)
@@ -198,7 +200,7 @@ case $page in
     run 'aq cluster kill'
     replace cluster/n2.conf cluster/n3.conf
     start 'aq run' n3 'follows|is the leader'
-    eventually can_write
+    when_ready can_write
     sed -n '/^\$ cat transfer.txt/,/^\$ aq/{/^\$/!p}' console-* >transfer.txt
     before 'aq watch'
     replace 'aq watch' 'aq watch --rev 1'

@@ -22,7 +22,14 @@ for i in 1 2 3 4; do ip address add 10.0.0.$i/24 dev eth0; done
 ip route add default dev eth0
 
 fail() { echo "FAILED: $*"; exit 1; }
+# For a condition, such as a line in a log. A client's command uses when_ready.
 eventually() { until "$@" &>poll.log; do ((SECONDS < 90)) || fail "timed out: $*"; /bin/sleep 0.05; done; }
+when_ready() {
+  until "$@" &>step.log; do
+    expect 'cannot connect|no quorum|starting: |try again|no leader|deadline exceeded|request timed out'
+    ((SECONDS < 90)) || fail "timed out: $*"
+  done
+}
 has_printed() { grep -qE -- "$2" "$1.log"; }
 stub() { for file; do ln -s /bin/true "$file"; done; }
 

@@ -20,6 +20,13 @@ internal static class Eventually
     public static bool IsNotReady(CallFailedException error) =>
         error.Failure == CallFailure.NotSent || error.Status?.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded;
 
+    /// <summary>Whether a probe has succeeded. If not, its errors must match the pattern <paramref name="notReady"/>.</summary>
+    public static bool IsReady(CliProcess probe, string notReady)
+    {
+        if (probe.ExitCode != 0) probe.Errors.ShouldMatch(notReady);
+        return probe.ExitCode == 0;
+    }
+
     /// <summary>Also waits through the refusals that match the regular expression <paramref name="alsoWhile"/>.</summary>
     public static async Task<T> GetAsync<T>(
         string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null, string? alsoWhile = null)

@@ -97,6 +97,6 @@ internal sealed class KubeApiServer : IAsyncDisposable
         $"kubectl {string.Join(' ', arguments)} succeeds",
         async () => _process!.HasExited
             ? throw new InvalidOperationException($"kube-apiserver has stopped. {this}")
-            : (await CliProcess.RunAsync(StartKubectl(arguments))).ExitCode == 0,
+            : Eventually.IsReady(await CliProcess.RunAsync(StartKubectl(arguments)), "readyz check failed|NotFound"),
         ToString);
 }

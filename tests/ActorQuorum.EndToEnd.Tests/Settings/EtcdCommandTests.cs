@@ -123,7 +123,9 @@ public sealed class EtcdCommandTests : IDisposable
         CliProcess? probe = null;
         await Eventually.HoldsAsync(
             $"member {number} has a quorum",
-            async () => (probe = await CliProcess.RunAsync(StartEtcdctl(number, "get", "ready"))).ExitCode == 0, () => $"{probe}");
+            async () => Eventually.IsReady(
+                probe = await CliProcess.RunAsync(StartEtcdctl(number, "get", "ready")), "deadline exceeded|code = Unavailable"),
+            () => $"{probe}");
         return (await StartEtcdctl(number, arguments).ShouldSucceedAsync()).Output;
     }
 }
