@@ -7,10 +7,10 @@ namespace ActorQuorum.Server.Tests.Clients;
 
 public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
 {
-    // The TTL must outlast a machine stall of a few seconds.
-    private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(8);
-    private static readonly TimeSpan s_longerThanTimeToLive = TimeSpan.FromSeconds(10);
+    // The holder of a lock has a virtual clock, and the cluster never expires its lease.
+    private static readonly TimeSpan s_timeToLive = TimeSpan.FromDays(1);
 
+    private readonly ManualTime _time = new();
     private readonly List<EtcdServer> _servers = [];
     private InMemoryCluster _cluster = null!;
     private QuorumClient _client = null!;
@@ -90,13 +90,13 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_lock_survives_failover_to_another_node()
     {
-        await using var locks = new QuorumLocks(Store, new() { TimeToLive = s_timeToLive });
+        await using var locks = new QuorumLocks(Store, new() { TimeToLive = s_timeToLive, Time = _time });
         await using var otherLocks = new QuorumLocks(_cluster["n3"].Store);
         var firstLock = await locks.AcquireAsync("a").InTime();
         await _servers[0].DisposeAsync();
         await _servers[1].DisposeAsync();
-        (await otherLocks.TryAcquireAsync("a", s_longerThanTimeToLive).InTime()).ShouldBeNull();
-        firstLock.IsHeld.ShouldBeTrue();
+        await ShouldOutliveItsTimeToLiveAsync(firstLock);
+        (await otherLocks.TryAcquireAsync("a").InTime()).ShouldBeNull();
 
         var waiting = otherLocks.AcquireAsync("a");
         (await firstLock.ReleaseAsync().InTime()).ShouldBeTrue();
@@ -110,12 +110,10 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     {
         await using var node = new HangingServer(_servers[0].Address);
         using var client = new QuorumClient(node.Address, _servers[1].Address, _servers[2].Address);
-        await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = s_timeToLive });
-        await using var otherLocks = new QuorumLocks(_cluster["n3"].Store);
-        var firstLock = await locks.AcquireAsync("a").InTime();
+        await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = s_timeToLive, Time = _time });
+        var held = await locks.AcquireAsync("a").InTime();
         node.Hang();
-        (await otherLocks.TryAcquireAsync("a", s_longerThanTimeToLive).InTime()).ShouldBeNull();
-        firstLock.IsHeld.ShouldBeTrue();
+        await ShouldOutliveItsTimeToLiveAsync(held);
     }
 
     [Fact]
@@ -143,5 +141,24 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
         Should.Throw<ArgumentException>(() => new QuorumClient("127.0.0.1"))
             .Message.ShouldStartWith("'127.0.0.1' is not an endpoint: use host:port");
         Should.Throw<ArgumentException>(() => new QuorumClient());
+    }
+
+    /// <summary>Lets the first renewal time out if it hangs, and waits until one has succeeded.</summary>
+    private async Task ShouldOutliveItsTimeToLiveAsync(QuorumLock held)
+    {
+        var (interval, attempt, retry) = (TimeSpan.FromSeconds(2), s_timeToLive * (1.0 / 3), TimeSpan.FromMilliseconds(200));
+        _time.Advance(interval);
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Any(wait => wait <= attempt), "a renewal has begun");
+        _time.Pause(attempt);
+        _time.Advance(TimeSpan.Zero);
+        await Eventually.ShouldBeAsync(
+            () =>
+            {
+                _time.Advance(retry);
+                return _time.Waiting.Any(wait => wait > s_timeToLive * 0.8);
+            },
+            "a renewal has moved the end of the lease");
+        _time.Pause(s_timeToLive * 0.7);
+        held.IsHeld.ShouldBeTrue();
     }
 }

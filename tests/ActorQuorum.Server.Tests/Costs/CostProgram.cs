@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
@@ -41,6 +42,10 @@ internal static class CostProgram
         static string Serve(QuorumNode node) =>
             ServerRig.StartAsync(node, "127.0.0.1:0", time: CountedMachine.Time).GetAwaiter().GetResult().Address;
     }
+
+    /// <summary>For the tests. Other projects use a runtime setting, which this program could not lower.</summary>
+    [ModuleInitializer]
+    internal static void AddThreads() => ThreadPool.SetMinThreads(16, 1);
 
     private static void PrintHeap(QuorumNode node)
     {
