@@ -84,11 +84,10 @@ public sealed class SimulatedRequest
     /// <summary>Takes the steps of a real node: the cache, then the disk, and a newer view if a value has been freed meanwhile.</summary>
     private void Read(KeyValueView view, bool mayWait)
     {
-        CommandResult result;
+        CommandResult? result;
         try
         {
-            using var reads = DiskReads.Forbid(!mayWait);
-            result = view.Query(_payload);
+            result = mayWait ? view.Query(_payload) : DiskReads.TryWithout(_payload, query => view.Query(query));
         }
         catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Damaged)
         {
@@ -100,12 +99,18 @@ public sealed class SimulatedRequest
         {
             slow.Check(_node, failure);
             slow.Reached.SlowRequests++;
-            if (mayWait) Submit(ReplyTo);
-            else slow.Continue(_node, () => Read(view, mayWait: true), FailIfDisconnected, RequestDoublings);
+            Submit(ReplyTo);
             return;
         }
 
-        Answer(result);
+        if (result is not null)
+        {
+            Answer(result);
+            return;
+        }
+
+        SlowReads!.Reached.SlowRequests++;
+        SlowReads.Continue(_node, () => Read(view, mayWait: true), FailIfDisconnected, RequestDoublings);
     }
 
     private void Fail(QuorumError error, string message)

@@ -69,7 +69,7 @@ public sealed partial class QuorumNode
             {
                 return view.IsExpensive(query)
                     ? await QueryExpensiveAsync(instance.Reader, view, query, cancellationToken).ConfigureAwait(false)
-                    : await instance.Reader.RunAsync((view, query), static read => read.view.Query(read.query), cancellationToken)
+                    : await instance.Reader.QueryAsync((view, query), static read => read.view.Query(read.query), cancellationToken)
                         .ConfigureAwait(false);
             }
             catch (ValueUnavailableException failure)

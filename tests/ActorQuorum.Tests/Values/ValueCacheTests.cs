@@ -29,13 +29,13 @@ public sealed class ValueCacheTests
     [InlineData(65, 4096)]
     public void The_values_and_their_entries_stay_within_the_size(int firstBytes, int laterBytes)
     {
-        const int EntryBytes = 64;
         foreach (var length in new[] { firstBytes, laterBytes })
             for (var i = 0; i < 3 * SizeBytes / length; i++)
                 Add(length);
 
-        var heldBytes = Enumerable.Range(0, _lengths.Count).Reverse().Where(Has).Sum(location => _lengths[location] + EntryBytes);
-        heldBytes.ShouldBeInRange(SizeBytes / 3, SizeBytes + (SizeBytes / 8));
+        var heldBytes = Enumerable.Range(0, _lengths.Count).Reverse().Where(Has).Sum(location => _lengths[location]);
+        heldBytes.ShouldBeInRange(SizeBytes / 3, SizeBytes);
+        _cache.UsedBytes.ShouldBeInRange(heldBytes, SizeBytes);
     }
 
     [Fact]
@@ -56,6 +56,26 @@ public sealed class ValueCacheTests
         Add(SizeBytes / 16);
         Add((SizeBytes / 16) + 1);
         (Has(0), Has(1)).ShouldBe((true, false));
+    }
+
+    [Fact]
+    public async Task A_reader_never_gets_the_bytes_that_replace_its_value()
+    {
+        var newest = 0;
+        var writing = Task.Run(() =>
+        {
+            var value = new byte[SizeBytes / 16];
+            for (; newest < 200_000; Interlocked.Increment(ref newest))
+            {
+                Array.Fill(value, (byte)newest);
+                _cache.Add(newest, value);
+            }
+        });
+
+        for (var read = new byte[SizeBytes / 16]; !writing.IsCompleted;)
+            if (Volatile.Read(ref newest) - 12 is var old && _cache.TryCopy(old, read))
+                read.AsSpan().ContainsAnyExcept((byte)old).ShouldBeFalse();
+        await writing;
     }
 
     private void Add(int length)

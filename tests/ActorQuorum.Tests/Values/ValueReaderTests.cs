@@ -35,6 +35,13 @@ public sealed class ValueReaderTests
     }
 
     [Fact]
+    public void A_miss_gives_no_result_and_throws_only_outside_a_query()
+    {
+        DiskReads.TryWithout("a", key => _rig.Get(key)!).ShouldBeNull();
+        using (DiskReads.Forbid()) Should.Throw<ValueUnavailableException>(() => _rig.Get("a"));
+    }
+
+    [Fact]
     public async Task A_read_waits_until_its_value_is_healed()
     {
         var read = await BeginDamagedReadAsync();
@@ -60,8 +67,8 @@ public sealed class ValueReaderTests
         (await Should.ThrowAsync<QuorumException>(read.InTime())).Error.ShouldBe(QuorumError.TimedOut);
     }
 
-    private Task<string?> ReadAsync() =>
-        _reader.RunAsync(_rig.Store.View, view => StoredText.ReadValue(view.Query(StoredText.Get("a"))), default).AsTask();
+    private async Task<string?> ReadAsync() =>
+        StoredText.ReadValue(await _reader.QueryAsync(_rig.Store.View, view => view.Query(StoredText.Get("a")), default));
 
     private async Task<Task<string?>> BeginDamagedReadAsync()
     {

@@ -9,13 +9,49 @@ internal readonly ref struct DiskReads
     [ThreadStatic]
     private static bool t_areForbidden;
 
+    /// <summary>Null unless <see cref="TryWithout"/> is running.</summary>
+    [ThreadStatic]
+    private static bool? t_hasMissed;
+
     private readonly bool _wereForbidden;
 
     private DiskReads(bool areForbidden) => (_wereForbidden, t_areForbidden) = (t_areForbidden, areForbidden);
 
     public static bool AreForbidden => t_areForbidden;
 
+    public static bool HasMissed => t_hasMissed == true;
+
     public static DiskReads Forbid(bool areForbidden = true) => new(areForbidden);
+
+    /// <summary>
+    /// Runs a read without the disk, and without an exception for a miss. The read gets zeros for each value that is not cached, and its
+    /// result is then dropped. So it must not keep or share anything that it builds.
+    /// </summary>
+    /// <returns>Null if a value was not cached.</returns>
+    public static T? TryWithout<TState, T>(TState state, Func<TState, T> read)
+        where T : class
+    {
+        using var scope = Forbid();
+        t_hasMissed = false;
+        try
+        {
+            var result = read(state);
+            return t_hasMissed.Value ? null : result;
+        }
+        finally
+        {
+            t_hasMissed = null;
+        }
+    }
+
+    /// <summary>Reports that a value needs the disk while that is forbidden.</summary>
+    /// <exception cref="ValueUnavailableException">The read does not run in <see cref="TryWithout"/>.</exception>
+    public static void Miss(StoredValue value, Span<byte> into)
+    {
+        if (t_hasMissed is null) throw new ValueUnavailableException(ValueProblem.NotCached, value, "The value is not cached.");
+        t_hasMissed = true;
+        into.Clear();
+    }
 
     public void Dispose() => t_areForbidden = _wereForbidden;
 }

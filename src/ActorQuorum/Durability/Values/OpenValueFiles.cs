@@ -29,6 +29,29 @@ internal sealed class OpenValueFiles(Func<int, IFile> open, int maxCount)
         }
     }
 
+    /// <inheritdoc cref="IFile.TryReadAtOnce"/>
+    public bool TryReadAtOnce(int number, long offset, Span<byte> into)
+    {
+        Entry entry;
+        lock (_gate)
+        {
+            if (!_entries.TryGetValue(number, out var node)) return false;
+            _oldestFirst.Remove(node);
+            _oldestFirst.AddLast(node);
+            entry = node.Value;
+            Interlocked.Increment(ref entry.Users);
+        }
+
+        try
+        {
+            return entry.Handle?.TryReadAtOnce(offset, into) == true;
+        }
+        finally
+        {
+            Leave(entry);
+        }
+    }
+
     /// <summary>Closes a file when its readers have finished. Later reads throw <see cref="ObjectDisposedException"/>.</summary>
     public void Close(ValueFile file)
     {

@@ -10,7 +10,7 @@ internal readonly record struct ValueReference(ValueSource Source, long Location
 /// <summary>Reads the values that are not in memory.</summary>
 internal abstract class ValueSource
 {
-    /// <summary>Fills <paramref name="into"/> with bytes that match the value's checksum. Any thread can call this.</summary>
+    /// <summary>Fills <paramref name="into"/> with the value. Bytes from a file are verified. Any thread can call this.</summary>
     /// <param name="value">The value.</param>
     /// <param name="into">A buffer of the value's length.</param>
     /// <param name="keeps">Whether to cache the value. A scan of the whole store would displace the values that are in use.</param>

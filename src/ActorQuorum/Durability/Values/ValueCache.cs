@@ -1,86 +1,140 @@
+using System.Numerics;
+
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
 /// Keeps recently written and read values, by location. They lie one after another in a ring of blocks, and the oldest block is reused
 /// when the ring is full. A value in the older half is copied forward when it is read. No object is allocated for a value, because
-/// cached objects would live just long enough to cause full garbage collections. Any thread can use the cache.
+/// cached objects would live just long enough to cause full garbage collections.
 /// </summary>
+/// <remarks>
+/// Any thread can use the cache, and only writers wait for its lock. Each copy of a value has a position, which counts all bytes that have
+/// passed through the ring and never repeats. A reader copies the bytes, and then checks that their position is still in the ring.
+/// </remarks>
 internal sealed class ValueCache
 {
     private const int MinBlocks = 16;
     private const int MaxBlockBytes = 2 << 20;
+    private const int SlotBytes = 16;
 
-    /// <summary>The memory that it takes to find a value. It counts toward the size of the cache.</summary>
-    private const int EntryBytes = 64;
+    /// <summary>A location can be in one of this many adjacent slots.</summary>
+    private const int Ways = 8;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<long, (int Block, int Offset)> _places = [];
-    private readonly Queue<Block> _ring = new();
-    private readonly Dictionary<int, Block> _blocks = [];
-    private readonly long _sizeBytes;
+    private readonly byte[]?[] _blocks;
     private readonly int _blockBytes;
-    private Block? _newest;
-    private long _blocksBegun;
-    private int _blocksCreated;
+    private readonly int _maxSlots;
+    private volatile Slot[] _slots = new Slot[Ways];
 
-    public ValueCache(long sizeBytes) => (_sizeBytes, _blockBytes) = (sizeBytes, (int)Math.Min(sizeBytes / MinBlocks, MaxBlockBytes));
+    // The positions in the ring. They begin at the second block, because zero marks an empty slot.
+    private long _start;
+    private long _end;
 
-    public long UsedBytes => ((long)_blockBytes * _blocks.Count) + ((long)EntryBytes * _places.Count);
+    /// <summary>The slots take at most an eighth of the size, and the blocks the rest.</summary>
+    public ValueCache(long sizeBytes)
+    {
+        _start = _end = _blockBytes = (int)Math.Clamp(sizeBytes / MinBlocks, 1, MaxBlockBytes);
+        _maxSlots = 1 << BitOperations.Log2((ulong)Math.Clamp(sizeBytes / 8 / SlotBytes, Ways, 1 << 28));
+        _blocks = new byte[Math.Max(0, sizeBytes - ((long)_maxSlots * SlotBytes)) / _blockBytes][];
+    }
 
-    private bool IsFull => UsedBytes + _blockBytes > _sizeBytes;
+    public long UsedBytes => Math.Min(RingBytes, (_end - 1) / _blockBytes * _blockBytes) + ((long)_slots.Length * SlotBytes);
 
+    private long RingBytes => (long)_blocks.Length * _blockBytes;
+
+    private bool IsFull => Volatile.Read(ref _end) > RingBytes;
+
+    /// <summary>After a miss, <paramref name="into"/> has arbitrary bytes.</summary>
     public bool TryCopy(long location, Span<byte> into)
     {
-        lock (_gate)
+        var position = Find(location);
+        if (position < Volatile.Read(ref _start)) return false;
+        GetBytes(position, into.Length).CopyTo(into);
+        Volatile.ReadBarrier();
+        if (position < Volatile.Read(ref _start)) return false;
+        if (Volatile.Read(ref _end) - position <= RingBytes / 2 || !IsFull || !_gate.TryEnter()) return true;
+        try
         {
-            if (!_places.TryGetValue(location, out var place)) return false;
-            var block = _blocks[place.Block];
-            block.Bytes.AsSpan(place.Offset, into.Length).CopyTo(into);
-            if (2 * (_blocksBegun - block.Age) > _blocks.Count && IsFull) Add(location, into);
+            Append(location, into);
             return true;
+        }
+        finally
+        {
+            _gate.Exit();
         }
     }
 
     /// <summary>Ignores a value that is larger than a block: a sixteenth of the cache, and at most 2 MiB.</summary>
     public void Add(long location, ReadOnlySpan<byte> value)
     {
-        if (value.Length > _blockBytes) return;
-        lock (_gate)
+        if (value.Length > _blockBytes || _blocks.Length == 0) return;
+        lock (_gate) Append(location, value);
+    }
+
+    private static Span<Slot> GetWays(Slot[] slots, long location) =>
+        slots.AsSpan((int)(((ulong)location * 0x9E37_79B9_7F4A_7C15 >> 32) * (ulong)slots.Length >> 32) & -Ways, Ways);
+
+    /// <summary>Returns the slot that has the location, or else the oldest one.</summary>
+    private static ref Slot ChooseSlot(Slot[] slots, long location)
+    {
+        var ways = GetWays(slots, location);
+        ref var oldest = ref ways[0];
+        foreach (ref var slot in ways)
         {
-            if (_newest is null || _newest.Filled + value.Length > _blockBytes) _newest = BeginBlock();
-            value.CopyTo(_newest.Bytes.AsSpan(_newest.Filled));
-            _places[location] = (_newest.Number, _newest.Filled);
-            _newest.Locations.Add(location);
-            _newest.Filled += value.Length;
+            if (slot.Location == location) return ref slot;
+            if (slot.Position < oldest.Position) oldest = ref slot;
         }
+
+        return ref oldest;
     }
 
-    private Block BeginBlock()
+    /// <summary>Returns the position of a value, or zero. If a slot's position is the same twice, its location has not changed.</summary>
+    private long Find(long location)
     {
-        // Small values need more entries than the large ones that they replace, so the ring must be able to shrink.
-        while (UsedBytes > _sizeBytes + _blockBytes) _blocks.Remove(TakeOldest().Number);
-        var block = IsFull && _ring.Count > 0 ? TakeOldest() : new(_blocksCreated++, new byte[_blockBytes]);
-        (block.Filled, block.Age) = (0, ++_blocksBegun);
-        _ring.Enqueue(_blocks[block.Number] = block);
-        return block;
+        foreach (ref var slot in GetWays(_slots, location))
+        {
+            var position = Volatile.Read(ref slot.Position);
+            if (Volatile.Read(ref slot.Location) == location && Volatile.Read(ref slot.Position) == position) return position;
+        }
+
+        return 0;
     }
 
-    private Block TakeOldest()
+    private Span<byte> GetBytes(long position, int length)
     {
-        var block = _ring.Dequeue();
-        foreach (var location in block.Locations)
-            if (_places.TryGetValue(location, out var place) && place.Block == block.Number)
-                _places.Remove(location);
-        block.Locations.Clear();
-        return block;
+        var (block, offset) = Math.DivRem(position, _blockBytes);
+        return (_blocks[block % _blocks.Length] ??= new byte[_blockBytes]).AsSpan((int)offset, length);
     }
 
-    private sealed record Block(int Number, byte[] Bytes)
+    private void Append(long location, ReadOnlySpan<byte> value)
     {
-        public List<long> Locations { get; } = [];
+        var offset = _end % _blockBytes;
+        var position = offset + value.Length > _blockBytes ? _end - offset + _blockBytes : _end;
 
-        public int Filled { get; set; }
+        // Readers must see that a block is given up before its bytes change.
+        if (position - _start >= RingBytes) Interlocked.Add(ref _start, _blockBytes);
+        value.CopyTo(GetBytes(position, value.Length));
+        Volatile.Write(ref _end, position + value.Length);
 
-        public long Age { get; set; }
+        ref var slot = ref ChooseSlot(_slots, location);
+        while (slot.Position >= _start && slot.Location != location && _slots.Length < _maxSlots) slot = ref ChooseSlot(Grow(), location);
+        Volatile.Write(ref slot.Position, 0);
+        Volatile.Write(ref slot.Location, location);
+        Volatile.Write(ref slot.Position, position);
+    }
+
+    private Slot[] Grow()
+    {
+        var grown = new Slot[2 * _slots.Length];
+        foreach (var slot in _slots)
+            if (slot.Position >= _start)
+                ChooseSlot(grown, slot.Location) = slot;
+        return _slots = grown;
+    }
+
+    private struct Slot
+    {
+        public long Location;
+        public long Position;
     }
 }

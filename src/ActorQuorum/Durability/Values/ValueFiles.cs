@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
@@ -155,6 +156,11 @@ internal sealed class ValueFiles : IDisposable
             return file is { IsClosed: true, IsMissing: false } ? ValueProblem.Gone : ValueProblem.Damaged;
         }
     }
+
+    /// <summary>Reads and verifies a small value if that needs no wait: its file is open, and the system has cached its bytes.</summary>
+    public bool TryReadAtOnce(long location, uint crc, Span<byte> into) =>
+        into.Length <= MemoryBudget.SmallBytes && _open.TryReadAtOnce(GetNumber(location), (uint)location, into)
+        && Crc32C.Append(0, into) == crc;
 
     public void Delete(ValueFile file)
     {

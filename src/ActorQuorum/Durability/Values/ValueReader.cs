@@ -27,6 +27,12 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         }
     }
 
+    /// <summary>Like <see cref="RunAsync"/>, but cheaper after a miss. The read must suit <see cref="DiskReads.TryWithout"/>.</summary>
+    /// <inheritdoc cref="RetryAsync"/>
+    public ValueTask<T> QueryAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken)
+        where T : class =>
+        DiskReads.TryWithout(state, read) is { } result ? new(result) : new(RunOnThreadAsync(state, read, cancellationToken));
+
     /// <summary>Repeats a read whenever a damaged value that it needs has been healed.</summary>
     /// <exception cref="ValueUnavailableException">A value has been compacted, or no member can supply it.</exception>
     /// <exception cref="QuorumException">A value was not healed in time.</exception>

@@ -46,8 +46,14 @@ internal sealed class ValueStore : ValueSource, IDisposable
         while (true)
         {
             var (_, location, _, crc) = value.Reference!.Value;
-            if (TryReadCached(location, crc, into)) return;
-            if (DiskReads.AreForbidden) throw new ValueUnavailableException(ValueProblem.NotCached, value, "The value is not cached.");
+            if (Cache.TryCopy(location, into)) return;
+            if (DiskReads.AreForbidden)
+            {
+                if (DiskReads.HasMissed || !Files.TryReadAtOnce(location, crc, into)) DiskReads.Miss(value, into);
+                else if (keeps) Cache.Add(location, into);
+                return;
+            }
+
             if (Files.Read(location, crc, into) is not { } problem)
             {
                 if (keeps) Cache.Add(location, into);

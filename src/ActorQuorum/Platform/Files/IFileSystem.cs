@@ -75,6 +75,9 @@ internal interface IFile : INamedFile, IDisposable
     /// </summary>
     int Read(long offset, Span<byte> into);
 
+    /// <summary>Fills the buffer if that needs no wait for the disk. Returns false otherwise, and after any error.</summary>
+    bool TryReadAtOnce(long offset, Span<byte> into) => false;
+
     /// <summary>Makes all appended bytes durable (fdatasync). After a failure, the file must not be used again.</summary>
     void Flush();
 }

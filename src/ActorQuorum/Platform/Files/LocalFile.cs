@@ -97,6 +97,8 @@ internal sealed class LocalFile : IFile
         return total;
     }
 
+    public bool TryReadAtOnce(long offset, Span<byte> into) => PlatformCalls.TryReadCached(_handle, offset, into);
+
     public void Flush()
     {
         try

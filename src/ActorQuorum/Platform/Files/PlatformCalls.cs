@@ -14,6 +14,9 @@ internal static partial class PlatformCalls
     private const int FullSync = 51;
     private const int LockExclusive = 2;
     private const int LockNonBlocking = 4;
+    private const int ReadNoWait = 8;
+
+    private static bool s_canReadCached = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
     /// <summary>Whether the error is EWOULDBLOCK (11 on Linux, 35 on macOS), which means that the file is already locked.</summary>
     public static bool IsHeldElsewhere(int errorNumber) => errorNumber == (OperatingSystem.IsLinux() ? 11 : 35);
@@ -66,6 +69,20 @@ internal static partial class PlatformCalls
     public static bool TryLink(string existing, string added) =>
         OperatingSystem.IsWindows() ? CreateHardLink(added, existing, 0) != 0 : Link(existing, added) == 0;
 
+    /// <summary>Fills a buffer from Linux's page cache. Returns false if that is not possible.</summary>
+    public static unsafe bool TryReadCached(SafeFileHandle file, long offset, Span<byte> into)
+    {
+        if (!s_canReadCached) return false;
+        try
+        {
+            fixed (byte* start = into) return ReadVectors(file, [(nint)start, into.Length], 1, offset, ReadNoWait) == into.Length;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return s_canReadCached = false;
+        }
+    }
+
     /// <summary>Flushes data and metadata, and returns the error number or zero.</summary>
     private static int FlushAll(SafeFileHandle file)
     {
@@ -97,6 +114,9 @@ internal static partial class PlatformCalls
         if (error != 0)
             throw new IOException($"Flushing {path} failed: {Marshal.GetPInvokeErrorMessage(error)}", error);
     }
+
+    [LibraryImport("libc", EntryPoint = "preadv2")]
+    private static partial nint ReadVectors(SafeFileHandle file, ReadOnlySpan<nint> vectors, int count, long offset, int flags);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int FSync(SafeFileHandle file);
