@@ -31,7 +31,7 @@ internal static class CompareBenchmark
         }
     }
 
-    private static LoadPlan CreatePlan(string kind, int clients, string endpoints) => new()
+    public static LoadPlan CreatePlan(string kind, int clients, string endpoints) => new()
     {
         Kind = kind,
         Endpoints = endpoints.Split(','),
@@ -46,7 +46,7 @@ internal static class CompareBenchmark
         IsSerializable = false,
     };
 
-    private static async Task<double> MeasureAsync(LoadPlan plan)
+    public static async Task<double> MeasureAsync(LoadPlan plan)
     {
         var result = await new LoadRun(plan, new(TextWriter.Null, isShown: false)).RunAsync(default);
         if (result.Counts.Errors > 0) Report.Line($"{plan.Endpoints[0]}: {result.Counts.Errors} errors");

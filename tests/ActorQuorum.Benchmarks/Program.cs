@@ -24,6 +24,7 @@ const string Usage = """
       vote [ROUNDS]        time to elect a master at startup, after a kill and after a planned stop (default 20 rounds)
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
+      start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
       growth KEYS BYTES [HEAP_MIB|etcd]
                            time to fill three nodes with KEYS values of BYTES bytes; their memory, disk, pauses and restart
       compare put|get CLIENTS ROUNDS ENDPOINTS...
@@ -33,7 +34,7 @@ const string Usage = """
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except compare, growth, singleton and attack
+      all                  everything except compare, start, growth, singleton and attack
     """;
 
 switch (args)
@@ -73,6 +74,7 @@ switch (args)
     case ["etcd"]: await EtcdBenchmark.RunAsync(9); return 0;
     case ["etcd", var rounds]: await EtcdBenchmark.RunAsync(Number(rounds)); return 0;
     case ["etcd", var rounds, var kind]: await EtcdBenchmark.RunAsync(Number(rounds), kind); return 0;
+    case ["start", var rounds, .. { Length: > 0 } programs]: await EtcdBenchmark.RunStartAsync(Number(rounds), programs); return 0;
     case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
         await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
         return 0;

@@ -34,14 +34,15 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
 
     private TimeSpan Remaining => timeout - _elapsed.Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
+    // A put and a get avoid the generated client, because it would load the server's assembly.
     public Task<PutResponse> PutAsync(PutRequest request) =>
-        CallAsync((node, options) => node.KV.PutAsync(request, options), isWrite: true);
+        CallAsync((node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Put, null, options, request), isWrite: true);
 
     public Task<DeleteRangeResponse> DeleteAsync(DeleteRangeRequest request) =>
         CallAsync((node, options) => node.KV.DeleteRangeAsync(request, options), isWrite: true);
 
     public Task<RangeResponse> GetAsync(RangeRequest request) =>
-        CallAsync((node, options) => node.KV.RangeAsync(request, options), isWrite: false);
+        CallAsync((node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Range, null, options, request), isWrite: false);
 
     public Task<TxnResponse> TxnAsync(TxnRequest request, bool isWrite) =>
         CallAsync((node, options) => node.KV.TxnAsync(request, options), isWrite);

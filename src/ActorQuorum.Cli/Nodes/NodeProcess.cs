@@ -21,6 +21,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     private readonly EtcdServer _server;
     private readonly ILogger _logger;
     private readonly IdleMemory _idleMemory = new();
+    private readonly IDisposable? _compilerPriority = CompilerPriority.Start();
     private readonly IDisposable? _collections;
 
     private NodeProcess(QuorumNode node, EtcdServer server, ILogger logger, TimeSpan electionTimeout)
@@ -105,6 +106,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
         _idleMemory.Dispose();
         _collections?.Dispose();
+        _compilerPriority?.Dispose();
         await _server.DisposeAsync();
         await _node.DisposeAsync();
     }

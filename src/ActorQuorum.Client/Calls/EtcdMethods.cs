@@ -32,6 +32,12 @@ internal static class EtcdMethods
     public static Method<WatchRequest, WatchResponse> Watch { get; } =
         Create(MethodType.DuplexStreaming, "Watch", nameof(Watch), WatchRequest.Parser, WatchResponse.Parser);
 
+    public static Method<RangeRequest, RangeResponse> Range { get; } =
+        Create(MethodType.Unary, "KV", nameof(Range), RangeRequest.Parser, RangeResponse.Parser);
+
+    public static Method<PutRequest, PutResponse> Put { get; } =
+        Create(MethodType.Unary, "KV", nameof(Put), PutRequest.Parser, PutResponse.Parser);
+
     public static Method<OpenSessionRequest, OpenSessionResponse> OpenSession { get; } = new(
         MethodType.Unary, WritesService, nameof(OpenSession),
         CreateMarshaller(OpenSessionRequest.Parser), CreateMarshaller(OpenSessionResponse.Parser));

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using System.Net.Sockets;
+using ActorQuorum.Platform.Threads;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -39,7 +40,7 @@ internal sealed class GracefulConnection(ConnectionContext inner, PipeReader soc
         try
         {
             var discarded = new byte[1024];
-            while (await socket.ReceiveAsync(discarded.AsMemory()) > 0) continue;
+            while (await socket.ReceiveAsync(discarded.AsMemory()) > 0) await PollingThread.LeaveAsync();
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {

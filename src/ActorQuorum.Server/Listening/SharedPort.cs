@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
 using Microsoft.AspNetCore.Connections;
 
 namespace ActorQuorum.Server.Listening;
@@ -84,6 +85,7 @@ internal sealed class SharedPort(
         {
             while (await AcceptAsync(listener) is { } connection)
             {
+                await PollingThread.LeaveAsync();
                 Descriptors.AddConnection();
                 Descriptors.Count();
                 var isAffordable = Descriptors.RoomForClients >= 0 || Connections < ConnectionLimit.MinConnections;

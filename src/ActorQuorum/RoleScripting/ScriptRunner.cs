@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using ActorQuorum.Platform.ChildProcesses;
+using ActorQuorum.Platform.Threads;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.RoleScripting;
@@ -160,7 +161,11 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         var buffer = new byte[BufferBytes];
         try
         {
-            while (await stream.ReadAsync(buffer, end).ConfigureAwait(false) is > 0 and var count) lines.Write(buffer.AsSpan(0, count));
+            while (await stream.ReadAsync(buffer, end).ConfigureAwait(false) is > 0 and var count)
+            {
+                await PollingThread.LeaveAsync();
+                lines.Write(buffer.AsSpan(0, count));
+            }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException)
         {

@@ -20,6 +20,9 @@ internal sealed class QuorumProcesses : ThreeProcesses
 
     public long? HeapBytes { get; init; }
 
+    /// <summary>The path of another <c>aq</c>, such as the standalone one.</summary>
+    public string? Program { get; init; }
+
     public override string Name => "ActorQuorum";
 
     public override string[] Endpoints { get; }
@@ -42,5 +45,7 @@ internal sealed class QuorumProcesses : ThreeProcesses
     private static string Command { get; } = Path.Combine(AppContext.BaseDirectory, "aq.dll");
 
     protected override ChildProcess Launch(int index) =>
-        new("dotnet", [Command, "run", "-c", _files.GetConfigPath($"n{index + 1}")], heapBytes: HeapBytes);
+        new(
+            Program ?? "dotnet", [.. Program is null ? [Command] : (string[])[], "run", "-c", _files.GetConfigPath($"n{index + 1}")],
+            heapBytes: HeapBytes);
 }

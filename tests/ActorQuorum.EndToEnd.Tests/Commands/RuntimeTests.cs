@@ -1,3 +1,6 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using ActorQuorum.Cli.Nodes;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands;
@@ -30,6 +33,43 @@ public sealed class RuntimeTests
         run.ExitCode.ShouldNotBe(0);
         run.Errors.ShouldContain("fibers");
         run.Errors.ShouldContain("threads", Case.Insensitive);
+    }
+
+    [Fact]
+    public async Task A_node_chooses_its_socket_threads_and_a_client_loads_no_server()
+    {
+        await using var cluster = new RealCluster(1);
+        await using var node = CliProcess.StartProgram(
+            "env", "DOTNET_PROCESSOR_COUNT=6", "dotnet", CliProcess.Library, "run", "-c", cluster.Nodes[0].ConfigFile);
+        await node.WaitForOutputAsync("serving clients");
+        ThreadNames(node.Id).Count(name => name == ".NET Sockets").ShouldBe(3);
+
+        using var client = new ScratchFolder();
+        foreach (var file in new DirectoryInfo(AppContext.BaseDirectory).EnumerateFiles())
+            if (Regex.IsMatch(
+                file.Name, @"^(aq\.(dll|run)|(ActorQuorum(\.(Abs|Client|Core).*)?|G(oogle|rpc).*|(System|Microsoft.Ext).*)\.dll)"))
+                file.CopyTo(Path.Combine(client.Path, file.Name));
+        var get = await CliProcess.RunAsync(
+            CliProcess.StartProgram("dotnet", Path.Combine(client.Path, "aq.dll"), "get", "k", "--endpoints", cluster.Endpoints));
+        get.ExitCode.ShouldBe(0, get.ToString());
+    }
+
+    [Fact]
+    public void Only_the_named_thread_gets_a_lower_priority()
+    {
+        var (before, after) = (GetNiceness(), 0);
+        var thread = new Thread(() =>
+        {
+            CompilerPriority.Lower("lowered");
+            after = GetNiceness();
+        }) { Name = "lowered" };
+        thread.Start();
+        thread.Join();
+
+        (GetNiceness(), after).ShouldBe((before, Math.Min(19, before + CompilerPriority.Niceness)));
+
+        static int GetNiceness() =>
+            int.Parse(File.ReadAllText("/proc/thread-self/stat").Split(") ")[^1].Split(' ')[16], CultureInfo.InvariantCulture);
     }
 
     /// <summary>The names of all threads. Linux truncates them to 15 characters.</summary>

@@ -25,6 +25,7 @@ fail() { echo "FAILED: $*"; exit 1; }
 # For a condition, such as a line in a log. A client's command uses when_ready.
 eventually() { until "$@" &>poll.log; do ((SECONDS < 90)) || fail "timed out: $*"; /bin/sleep 0.05; done; }
 when_ready() {
+  local step="$*"
   until "$@" &>step.log; do
     expect 'cannot connect|no quorum|starting: |try again|no leader|deadline exceeded|request timed out'
     ((SECONDS < 90)) || fail "timed out: $*"

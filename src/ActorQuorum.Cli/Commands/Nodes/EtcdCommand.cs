@@ -106,6 +106,7 @@ internal static class EtcdCommand
 
     private static async Task<int> RunAsync(string[] arguments, bool onlyChecks)
     {
+        if (!onlyChecks) SocketThreads.HandleInline();
         var variables = EnvironmentSettings.GetVariables();
         var flags = new FlagSet(arguments, variables);
         if (flags["version"] is { IsOn: true })

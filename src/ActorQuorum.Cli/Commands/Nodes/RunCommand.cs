@@ -79,6 +79,7 @@ internal static class RunCommand
             return await VotingProcess.RunAsync(VotingNodeOptions.From(options), options.Logging, debug, follow);
         }
 
+        SocketThreads.HandleInline();
         if (join is not null)
             options = options with { JoinAddresses = [join] };
         return await RaftRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, refusesFounder: join is not null), debug, follow);

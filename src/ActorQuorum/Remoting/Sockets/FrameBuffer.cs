@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using ActorQuorum.Platform;
 using Google.Protobuf;
 
@@ -64,6 +65,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     }
 
     /// <summary>Reads more bytes. Returns false at the end of the stream.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken = default)
     {
         MakeRoom();

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 using Akka.Remote.Transport;
 
@@ -49,7 +50,9 @@ internal sealed class PeerDialer(SocketTransport transport, ReloadedFiles<TlsIde
         var attempt = Interlocked.Increment(ref _dials) & int.MaxValue;
         var socket = await PeerSockets.DialAsync(at, resolved, attempt, options.StallTimeout, timeout.Token).ConfigureAwait(false);
         var reached = at.HasName ? (socket.RemoteEndPoint as IPEndPoint)?.Address : null;
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
+        await PollingThread.LeaveAsync();
+        var network = new HandshakeStream(socket);
+        Stream stream = network;
         string? refusal = null;
         try
         {
@@ -61,6 +64,7 @@ internal sealed class PeerDialer(SocketTransport transport, ReloadedFiles<TlsIde
                 await sslStream.AuthenticateAsClientAsync(tls, timeout.Token).ConfigureAwait(false);
             }
 
+            network.IsEstablished = true;
             var association = transport.Open(stream, new FrameBuffer(stream), remote, reached);
             if (reached is not null) _ = FollowNameAsync(association, at, reached);
             return association;

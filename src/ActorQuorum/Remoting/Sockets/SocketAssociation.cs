@@ -17,6 +17,9 @@ internal sealed class SocketAssociation : AssociationHandle
     // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
     private const int HeaderBytes = 64;
 
+    // A read can continue on the thread that polls all sockets. A busy connection must give that thread back.
+    private const int MaxReadsWithoutWait = 2;
+
     private readonly Stream _stream;
     private readonly FrameBuffer _received;
     private readonly SocketTransport _transport;
@@ -189,12 +192,15 @@ internal sealed class SocketAssociation : AssociationHandle
         try
         {
             var reader = await ReadHandlerSource.Task.WaitAsync(_transport.Options.HandshakeTimeout).ConfigureAwait(false);
-            do
+            for (var readsWithoutWait = 0; ;)
             {
                 Deliver(_received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes), reader);
                 await _transport.Load.WaitForRoomAsync().ConfigureAwait(false);
+                var read = _received.FillAsync();
+                readsWithoutWait = read.IsCompleted ? readsWithoutWait + 1 : 0;
+                if (!await read.ConfigureAwait(false)) break;
+                if (readsWithoutWait > MaxReadsWithoutWait) await PollingThread.LeaveAsync();
             }
-            while (await _received.FillAsync().ConfigureAwait(false));
         }
         catch (FrameSizeException cause)
         {

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -141,7 +142,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             {
                 try
                 {
-                    _ = HandshakeAsync(await listening.AcceptAsync(_stopping.Token).ConfigureAwait(false), listener);
+                    var accepted = await listening.AcceptAsync(_stopping.Token).ConfigureAwait(false);
+                    await PollingThread.LeaveAsync();
+                    _ = HandshakeAsync(accepted, listener);
                 }
                 catch (SocketException cause)
                 {
@@ -160,7 +163,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     /// <summary>Passes a connection to Akka only after the peer has authenticated and sent its first frame.</summary>
     private async Task HandshakeAsync(Socket socket, IAssociationEventListener listener)
     {
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
+        var network = new HandshakeStream(socket);
+        Stream stream = network;
         var received = default(FrameBuffer);
         var caller = (socket.RemoteEndPoint as IPEndPoint) ?? new IPEndPoint(IPAddress.None, 0);
         if (caller.Address.IsIPv4MappedToIPv6) caller = new(caller.Address.MapToIPv4(), caller.Port);
@@ -188,6 +192,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 throw new IOException("it disconnected before sending a message");
             }
 
+            network.IsEstablished = true;
             listener.Notify(new InboundAssociation(Open(stream, received, remote)));
             _dialer.ResetBackoff();
         }
