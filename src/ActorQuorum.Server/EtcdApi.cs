@@ -27,6 +27,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly MetricExport _metrics;
     private readonly GrpcRoutes _routes;
     private readonly GrpcMiddleware _grpc;
+    private readonly DirectCalls _direct;
     private readonly JsonGateway _gateway;
     private readonly MonitorPages _pages;
     private readonly MonitorPages _monitoringPages;
@@ -47,6 +48,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _routes = _services.BuildRoutes();
         _grpc = new(
             leader, new(messageLimitBytes, Budget, time), Budget, _services.Streams, _services.Clients, Instruments, _services.Startup);
+        _direct = new(_services.Keys, _grpc, Calls, _services.Startup, leader, admin, Budget, _services.Clients, Instruments, log);
         _gateway = new(_services.Methods, leader, messageLimitBytes, Budget, _services.Streams, _services.Clients, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);
         _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
@@ -72,8 +74,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
         // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
         if (route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null))
-            return route.Method.Type == MethodType.Unary && !IsWaitingCall(route.Method.FullName)
-                ? HandleShortCallAsync(context, route)
+            return route.StoreKind is not null ? _direct.HandleAsync(context, route)
+                : route.Method.Type == MethodType.Unary && !IsWaitingCall(route.Method.FullName) ? HandleShortCallAsync(context, route)
                 : HandleLongCallAsync(context, route);
         return IsLongJsonCall(request.Path.Value!) ? HandleLongCallAsync(context, route: null) : HandleShortCallAsync(context, route: null);
     }

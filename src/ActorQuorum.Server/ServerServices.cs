@@ -51,7 +51,8 @@ internal sealed class ServerServices : IDisposable
         _interceptor = new CallInterceptor(access, Startup, Clients, log);
         Methods = new GatewayMethods(_interceptor);
         var memory = new AnswerMemory(budget, time);
-        Add(new KeyValueService(node, access, limits.RequestSizeBytes, memory), KeyValueBase.BindService);
+        Keys = new(node, access, limits.RequestSizeBytes, memory);
+        Add(Keys, KeyValueBase.BindService);
         var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, limits.PendingRequests / 4), Clients);
         Add(new LeaseService(node, access, memory, keepAlives), Lease.BindService);
         var watches = new WatchServiceOptions { EventMemory = budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches };
@@ -76,6 +77,8 @@ internal sealed class ServerServices : IDisposable
         Map(health, health);
         AddGrpc(messageLimitBytes);
     }
+
+    public KeyValueService Keys { get; }
 
     public StartupGate Startup { get; }
 

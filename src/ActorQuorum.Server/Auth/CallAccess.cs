@@ -85,6 +85,9 @@ internal sealed class CallAccess(
     /// <exception cref="RpcException">The token is invalid.</exception>
     public Caller GetCaller(ServerCallContext context) => GetCaller(State, context);
 
+    /// <inheritdoc cref="GetCaller(ServerCallContext)"/>
+    public Caller GetCaller(HttpContext http) => State is { IsEnabled: true } auth ? GetCaller(auth, http) : default;
+
     /// <summary>Whether authentication is enabled and the request has neither a valid token nor a user's certificate.</summary>
     public bool NeedsLogin(HttpContext http)
     {
@@ -216,12 +219,12 @@ internal sealed class CallAccess(
                 + "Run the command there, with only this node in --endpoints, or enable authentication");
     }
 
-    private Caller GetCaller(AuthState auth, ServerCallContext context)
-    {
-        if (!auth.IsEnabled) return default;
+    // Read the raw HTTP headers, because context.RequestHeaders throws if any header name is not a valid gRPC metadata key.
+    private Caller GetCaller(AuthState auth, ServerCallContext context) =>
+        auth.IsEnabled ? GetCaller(auth, context.GetHttpContext()) : default;
 
-        // Read the raw HTTP headers, because context.RequestHeaders throws if any header name is not a valid gRPC metadata key.
-        var http = context.GetHttpContext();
+    private Caller GetCaller(AuthState auth, HttpContext http)
+    {
         if (FindToken(http.Request.Headers) is not { } token) return GetCaller(auth, http.Features.Get<CertificateUser>(), http.Connection);
         if (Tokens.Find(auth, token) is { } caller) return caller;
         if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name) && !IsStarting)

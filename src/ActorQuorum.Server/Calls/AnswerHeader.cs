@@ -17,6 +17,11 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
 
     public static AnswerHeader Create(NodeStatus node, long revision) => new(node.ClusterId, node.Self.Id.Value, revision, node.Term);
 
+    /// <summary>Avoids building the whole status of a real node.</summary>
+    public static AnswerHeader Create(IQuorumNode node, long revision) => node is QuorumNode { View: var view }
+        ? new(view.ClusterId, view.Self.Value, revision, view.Core.Term)
+        : Create(node.Status, revision);
+
     public ResponseHeader ToMessage() => new() { ClusterId = ClusterId, MemberId = MemberId, Revision = Revision, RaftTerm = (ulong)Term };
 
     /// <summary>
@@ -36,7 +41,7 @@ internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, lo
 /// <summary>Creates headers for the services that return generated protobuf messages.</summary>
 internal static class AnswerHeaders
 {
-    public static ResponseHeader HeaderAt(this IQuorumNode node, long revision) => AnswerHeader.Create(node.Status, revision).ToMessage();
+    public static ResponseHeader HeaderAt(this IQuorumNode node, long revision) => AnswerHeader.Create(node, revision).ToMessage();
 
     /// <summary>Uses this node's latest revision, for responses that do not come from the store.</summary>
     public static ResponseHeader Header(this IQuorumNode node) => node.HeaderAt(node.Status.Revision);

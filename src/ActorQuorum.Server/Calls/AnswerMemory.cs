@@ -3,6 +3,7 @@ using ActorQuorum.Server.Buffers;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Calls;
 
@@ -25,12 +26,11 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
     /// Reserves memory for an encoded response until the call completes. A large one is then sent as a <see cref="LongAnswer"/>.
     /// </summary>
     /// <returns>How many bytes of the payload the marshaller must write, or null if there is not enough memory.</returns>
-    public int? TryReserve(ReadOnlyMemory<byte> payload, ServerCallContext context)
+    public int? TryReserve(ReadOnlyMemory<byte> payload, HttpContext http, bool isJson)
     {
-        var isJson = context is GatewayCallContext;
         if (payload.Length <= (isJson ? SmallJsonBytes : MemoryBudget.SmallBytes)) return payload.Length;
         if (!budget.TryTake(payload.Length)) return null;
-        Keep(new(budget, payload.Length), context, payload);
+        Keep(new(budget, payload.Length), http, payload);
         return 0;
     }
 
@@ -50,8 +50,8 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
     public void Reserve(int sizeBytes, ServerCallContext context, Refusal refusal, int copies = 1)
     {
         if (Take(sizeBytes, context, refusal, copies) is not { } reservation) return;
-        Keep(reservation, context, rest: default);
         var http = context.GetHttpContext();
+        Keep(reservation, http, rest: default);
         if (ConnectionMemory.Exempt(http, sizeBytes) is { } exemption) http.Response.RegisterForDispose(exemption);
     }
 
@@ -75,9 +75,8 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
                 .ToException();
     }
 
-    private static void Keep(MemoryReservation reservation, ServerCallContext context, ReadOnlyMemory<byte> rest)
+    private static void Keep(MemoryReservation reservation, HttpContext http, ReadOnlyMemory<byte> rest)
     {
-        var http = context.GetHttpContext();
         http.Response.RegisterForDispose(reservation);
         http.Features.Set(reservation);
         http.Features.Set(new LongAnswer(rest));

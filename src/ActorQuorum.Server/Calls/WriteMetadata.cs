@@ -1,6 +1,7 @@
 using System.Text;
 using ActorQuorum.Commands;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Calls;
 
@@ -11,10 +12,13 @@ internal static class WriteMetadata
 
     /// <summary>Adds the call's key and number to a command.</summary>
     /// <exception cref="RpcException">One of them is invalid.</exception>
-    public static ReadOnlyMemory<byte> Wrap(ReadOnlyMemory<byte> command, ServerCallContext context)
-    {
+    public static ReadOnlyMemory<byte> Wrap(ReadOnlyMemory<byte> command, ServerCallContext context) =>
         // Read the raw HTTP headers, because context.RequestHeaders throws if any header name is not a valid gRPC metadata key.
-        var headers = context.GetHttpContext().Request.Headers;
+        Wrap(command, context.GetHttpContext().Request.Headers);
+
+    /// <inheritdoc cref="Wrap(ReadOnlyMemory{byte}, ServerCallContext)"/>
+    public static ReadOnlyMemory<byte> Wrap(ReadOnlyMemory<byte> command, IHeaderDictionary headers)
+    {
         var (text, binary) = (headers[WriteEnvelope.KeyHeader], headers[WriteEnvelope.BinaryKeyHeader]);
         if (text.Count == 0) text = headers[GatewayKeyHeader];
         if (text.Count + binary.Count > 1) throw Invalid("a call can have only one idempotency key");

@@ -22,35 +22,32 @@ internal abstract class KeyValueBase
     private static readonly Marshaller<byte[]> s_requests = new(static (_, _) => throw new NotSupportedException(), ReadRequest);
     private static readonly Marshaller<StoreAnswer> s_answers = new(WriteAnswer, static _ => throw new NotSupportedException());
 
+    /// <summary>Each method has the name of its kind of command.</summary>
+    private static readonly CommandKind[] s_methods =
+        [CommandKind.Range, CommandKind.Put, CommandKind.DeleteRange, CommandKind.Txn, CommandKind.Compact];
+
     public static void BindService(ServiceBinderBase binder, KeyValueBase service)
     {
-        Add(binder, nameof(Range), service.Range);
-        Add(binder, nameof(Put), service.Put);
-        Add(binder, nameof(DeleteRange), service.DeleteRange);
-        Add(binder, nameof(Txn), service.Txn);
-        Add(binder, nameof(Compact), service.Compact);
+        foreach (var kind in s_methods)
+            binder.AddMethod(
+                new Method<byte[], StoreAnswer>(MethodType.Unary, Service, kind.ToString(), s_requests, s_answers),
+                (byte[] request, ServerCallContext context) => service.CallAsync(kind, request, context));
     }
 
-    public abstract Task<StoreAnswer> Range(byte[] request, ServerCallContext context);
-
-    public abstract Task<StoreAnswer> Put(byte[] request, ServerCallContext context);
-
-    public abstract Task<StoreAnswer> DeleteRange(byte[] request, ServerCallContext context);
-
-    public abstract Task<StoreAnswer> Txn(byte[] request, ServerCallContext context);
-
-    public abstract Task<StoreAnswer> Compact(byte[] request, ServerCallContext context);
-
-    private static void Add(ServiceBinderBase binder, string name, UnaryServerMethod<byte[], StoreAnswer> handler) =>
-        binder.AddMethod(new Method<byte[], StoreAnswer>(MethodType.Unary, Service, name, s_requests, s_answers), handler);
+    /// <summary>Returns null for a method of another service.</summary>
+    public static CommandKind? GetKind(IMethod method) => method.ServiceName == Service ? Enum.Parse<CommandKind>(method.Name) : null;
 
     /// <summary>Copies a request once, into an array that has room for the prefix of a command.</summary>
-    private static byte[] ReadRequest(DeserializationContext context)
+    public static byte[] CopyRequest(in ReadOnlySequence<byte> message)
     {
-        var buffer = GC.AllocateUninitializedArray<byte>(Command.PrefixBytes + context.PayloadLength);
-        context.PayloadAsReadOnlySequence().CopyTo(buffer.AsSpan(Command.PrefixBytes));
+        var buffer = GC.AllocateUninitializedArray<byte>(Command.PrefixBytes + (int)message.Length);
+        message.CopyTo(buffer.AsSpan(Command.PrefixBytes));
         return buffer;
     }
+
+    protected abstract Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);
+
+    private static byte[] ReadRequest(DeserializationContext context) => CopyRequest(context.PayloadAsReadOnlySequence());
 
     private static void WriteAnswer(StoreAnswer answer, SerializationContext context)
     {

@@ -5,104 +5,107 @@ using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Etcd;
 
-/// <summary>etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log.</summary>
+/// <summary>A valid request of the KV service, as the node takes it.</summary>
+/// <param name="Bytes">The command or the query.</param>
+/// <param name="Read">The consistency of a query. Null for a command.</param>
+/// <param name="IsJson">Whether the request came through the JSON gateway.</param>
+internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson);
+
+/// <summary>
+/// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
+/// <see cref="Prepare"/>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each refuses a call with an <see cref="RpcException"/>.
+/// </summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
 {
     private readonly IServedNode? _batched = node as IServedNode;
 
-    public override Task<StoreAnswer> Range(byte[] request, ServerCallContext context)
+    /// <param name="kind">The method.</param>
+    /// <param name="request">The client's message, after room for the prefix of a command.</param>
+    /// <param name="http">The call.</param>
+    /// <param name="isJson">Whether the call came through the JSON gateway.</param>
+    public StoreRequest Prepare(CommandKind kind, byte[] request, HttpContext http, bool isJson)
     {
-        ThrowIf(RangeFields.Read(GetMessage(request), out var fields));
-        return QueryAsync(request, CommandKind.Range, fields.IsSerializable, context);
-    }
+        var read = Validate(kind, request.AsMemory(Command.PrefixBytes));
+        var caller = access.GetCaller(http);
+        if (read == Consistency.Serializable) access.CheckUser(caller);
+        var bytes = Command.AddPrefix(request, kind, caller);
+        if (read is not null) return new(bytes, read, isJson);
 
-    public override Task<StoreAnswer> Put(byte[] request, ServerCallContext context)
-    {
-        ThrowIf(PutFields.Read(GetMessage(request), out _));
-        return ProposeAsync(request, CommandKind.Put, context);
-    }
-
-    public override Task<StoreAnswer> DeleteRange(byte[] request, ServerCallContext context)
-    {
-        ThrowIf(DeleteRangeFields.Read(GetMessage(request), out _));
-        return ProposeAsync(request, CommandKind.DeleteRange, context);
-    }
-
-    /// <summary>A read-only transaction runs as a query and needs no log entry.</summary>
-    public override Task<StoreAnswer> Txn(byte[] request, ServerCallContext context)
-    {
-        ThrowIf(TxnFields.Read(GetMessage(request), out var txn));
-        return txn.IsReadOnly
-            ? QueryAsync(request, CommandKind.Txn, txn.IsSerializable, context)
-            : ProposeAsync(request, CommandKind.Txn, context);
-    }
-
-    public override Task<StoreAnswer> Compact(byte[] request, ServerCallContext context)
-    {
-        ThrowIf(CompactionFields.Read(GetMessage(request), out _));
-        return ProposeAsync(request, CommandKind.Compact, context);
-    }
-
-    private static ReadOnlyMemory<byte> GetMessage(byte[] request) => request.AsMemory(Command.PrefixBytes);
-
-    private static void ThrowIf(Refusal? refusal)
-    {
-        if (refusal is not null)
-        {
-            throw refusal.ToException();
-        }
-    }
-
-    private async Task<StoreAnswer> QueryAsync(byte[] request, CommandKind kind, bool isSerializable, ServerCallContext context)
-    {
-        var consistency = isSerializable ? Consistency.Serializable : Consistency.Linearizable;
-        var caller = access.GetCaller(context);
-        if (isSerializable) access.CheckUser(caller);
-        var query = Command.AddPrefix(request, kind, caller);
-        for (var attempt = 1; ; attempt++)
-        {
-            var result = await (_batched?.QueryInBatchAsync(query, consistency, context.CancellationToken)
-                ?? node.QueryAsync(query, consistency, context.CancellationToken));
-            if (result.Error != Refusal.NoMemory.Error)
-            {
-                if (TryCreateAnswer(result, context) is { } answer) return answer;
-                if (memory.GetRefusal(result.Payload.Length) is var refusal && refusal != Refusal.NoMemory) throw refusal.ToException();
-            }
-
-            if (!await memory.WaitForStalledAsync(attempt, context.CancellationToken)) throw Refusal.NoMemory.ToException();
-        }
-    }
-
-    private async Task<StoreAnswer> ProposeAsync(byte[] request, CommandKind kind, ServerCallContext context)
-    {
         // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
-        var command = Command.AddPrefix(request, kind, access.GetCaller(context));
-        if (command.Length > requestLimitBytes)
-        {
-            throw ErrorTable.TooLarge.ToException();
-        }
+        if (bytes.Length > requestLimitBytes) throw ErrorTable.TooLarge.ToException();
+        return new(WriteMetadata.Wrap(bytes, http.Request.Headers), null, isJson);
+    }
 
-        command = WriteMetadata.Wrap(command, context);
+    public Task<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Read is { } read)
+            return _batched?.QueryInBatchAsync(request.Bytes, read, cancellationToken)
+                ?? node.QueryAsync(request.Bytes, read, cancellationToken);
 
         // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
-        var batched = context is GatewayCallContext ? null : _batched;
-        var result = await (batched?.ProposeInBatchAsync(command, context.CancellationToken)
-            ?? node.ProposeAsync(command, context.CancellationToken));
-        return TryCreateAnswer(result, context) ?? throw Refusal.AnswerLost.ToException();
+        return _batched is null || request.IsJson
+            ? node.ProposeAsync(request.Bytes, cancellationToken)
+            : _batched.ProposeInBatchAsync(request.Bytes, cancellationToken);
     }
 
-    /// <summary>Returns null if there is no memory for the answer.</summary>
-    private StoreAnswer? TryCreateAnswer(CommandResult result, ServerCallContext context)
+    /// <summary>Completes at once, unless a query must wait for memory and run again.</summary>
+    public ValueTask<StoreAnswer> AnswerAsync(
+        in StoreRequest request, CommandResult result, HttpContext http, CancellationToken cancellationToken) =>
+        TryAnswer(request, result, http) is { } answer ? new(answer) : RepeatAsync(request, http, cancellationToken);
+
+    protected override async Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
     {
+        var (http, cancellationToken) = (context.GetHttpContext(), context.CancellationToken);
+        var request = Prepare(kind, message, http, isJson: context is GatewayCallContext);
+        return await AnswerAsync(request, await SendAsync(request, cancellationToken), http, cancellationToken);
+    }
+
+    /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
+    private static Consistency? Validate(CommandKind kind, ReadOnlyMemory<byte> message)
+    {
+        switch (kind)
+        {
+            case CommandKind.Range:
+                CallAccess.ThrowIf(RangeFields.Read(message, out var range));
+                return range.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
+            case CommandKind.Txn:
+                CallAccess.ThrowIf(TxnFields.Read(message, out var txn));
+                return !txn.IsReadOnly ? null : txn.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
+            default:
+                CallAccess.ThrowIf(kind switch
+                {
+                    CommandKind.Put => PutFields.Read(message, out _),
+                    CommandKind.DeleteRange => DeleteRangeFields.Read(message, out _),
+                    _ => CompactionFields.Read(message, out _),
+                });
+                return null;
+        }
+    }
+
+    private async ValueTask<StoreAnswer> RepeatAsync(StoreRequest query, HttpContext http, CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; await memory.WaitForStalledAsync(attempt, cancellationToken); attempt++)
+            if (TryAnswer(query, await SendAsync(query, cancellationToken), http) is { } answer)
+                return answer;
+        throw Refusal.NoMemory.ToException();
+    }
+
+    /// <summary>Returns null if there is no memory for the answer to a query now.</summary>
+    private StoreAnswer? TryAnswer(in StoreRequest request, CommandResult result, HttpContext http)
+    {
+        if (request.Read is not null && result.Error == Refusal.NoMemory.Error) return null;
         var payload = result.OrThrow().Payload;
-        if (memory.TryReserve(payload, context) is not { } writtenBytes) return null;
+        if (memory.TryReserve(payload, http, request.IsJson) is not { } writtenBytes)
+        {
+            var refusal = request.Read is null ? Refusal.AnswerLost : memory.GetRefusal(payload.Length);
+            return refusal == Refusal.NoMemory ? null : throw refusal.ToException();
+        }
 
         // gRPC announces the length of the whole message. The gateway parses only what is written here.
-        return new(
-            AnswerHeader.Create(node.Status, result.Revision), context is GatewayCallContext ? payload[..writtenBytes] : payload,
-            writtenBytes);
+        return new(AnswerHeader.Create(node, result.Revision), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
     }
 }

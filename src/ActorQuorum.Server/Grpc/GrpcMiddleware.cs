@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
@@ -17,8 +18,9 @@ internal sealed class GrpcMiddleware(
     LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, StreamBudgets streams, SlowClientGuard clients,
     ServerInstruments instruments, StartupGate startup)
 {
-    private const string ContentType = "application/grpc";
-    private const string StatusHeader = "grpc-status";
+    public const string ContentType = "application/grpc";
+    public const string StatusHeader = "grpc-status";
+
     private const string MessageHeader = "grpc-message";
 
     // gRPC's message for an unhandled exception. The interceptor catches all exceptions from the services, so this message can only
@@ -28,20 +30,35 @@ internal sealed class GrpcMiddleware(
     public static bool IsGrpc(HttpRequest request) =>
         HttpProtocol.IsHttp2(request.Protocol) && request.ContentType?.StartsWith(ContentType, StringComparison.OrdinalIgnoreCase) == true;
 
+    /// <summary>Sends a gRPC Trailers-Only response: the status is in the headers, and there is no body.</summary>
+    public static void Refuse(HttpResponse response, Status status, Metadata? trailers = null)
+    {
+        response.ContentType = ContentType;
+        response.Headers[StatusHeader] = ((int)status.StatusCode).ToString(CultureInfo.InvariantCulture);
+        response.Headers[MessageHeader] = Escape(status.Detail);
+        foreach (var trailer in trailers ?? Metadata.Empty)
+            response.Headers[trailer.Key] = trailer.IsBinary ? Convert.ToBase64String(trailer.ValueBytes) : trailer.Value;
+    }
+
     public void RefuseUnknownMethod(HttpContext context, bool isServiceKnown)
     {
         Refuse(context.Response, new(StatusCode.Unimplemented, isServiceKnown ? "Method is unimplemented." : "Service is unimplemented."));
         instruments.RecordCall(ServerInstruments.Grpc, method: null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
     }
 
-    public async Task InvokeAsync(HttpContext context, GrpcRoute route)
+    public Task InvokeAsync(HttpContext context, GrpcRoute route)
     {
-        var startedAt = Stopwatch.GetTimestamp();
+        instruments.RecordStart(route.Tally);
+        return ContinueAsync(context, route, Stopwatch.GetTimestamp());
+    }
+
+    /// <summary>Handles a call whose start is already counted.</summary>
+    public async Task ContinueAsync(HttpContext context, GrpcRoute route, long startedAt)
+    {
         var isUnary = route.Method.Type == MethodType.Unary;
         MemoryReservation? stream = null;
         var takenBytes = 0;
         var code = StatusCode.Internal;
-        instruments.RecordStart(route.Tally);
         try
         {
             var refusal = Status.DefaultSuccess;
@@ -108,12 +125,17 @@ internal sealed class GrpcMiddleware(
         return route.Method.Type == MethodType.Unary && !route.IsLogin ? ErrorTable.NoLeader : EarlyRefusals.Starting;
     }
 
-    /// <summary>Sends a gRPC Trailers-Only response: the status is in the headers, and there is no body.</summary>
-    private static void Refuse(HttpResponse response, Status status)
+    /// <summary>gRPC allows only printable ASCII in a message. Other bytes, and the percent sign, are percent-encoded.</summary>
+    private static string Escape(string message)
     {
-        response.ContentType = ContentType;
-        response.Headers[StatusHeader] = ((int)status.StatusCode).ToString(CultureInfo.InvariantCulture);
-        response.Headers[MessageHeader] = status.Detail;
+        var escaped = new StringBuilder(message.Length);
+        foreach (var next in Encoding.UTF8.GetBytes(message))
+        {
+            if (next is >= (byte)' ' and <= (byte)'~' and not (byte)'%') escaped.Append((char)next);
+            else escaped.Append(CultureInfo.InvariantCulture, $"%{next:X2}");
+        }
+
+        return escaped.ToString();
     }
 
     private static StatusCode GetStatusCode(HttpContext context)

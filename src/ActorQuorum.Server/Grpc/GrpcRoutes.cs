@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Metrics;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
@@ -11,6 +13,9 @@ namespace ActorQuorum.Server.Grpc;
 internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, MethodTally Tally)
 {
     public bool IsLogin { get; } = Method.FullName == "/etcdserverpb.Auth/Authenticate";
+
+    /// <summary>The kind of request, if the method belongs to the KV service.</summary>
+    public CommandKind? StoreKind { get; } = KeyValueBase.GetKind(Method);
 }
 
 /// <summary>

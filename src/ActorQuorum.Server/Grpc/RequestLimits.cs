@@ -16,10 +16,10 @@ namespace ActorQuorum.Server.Grpc;
 internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, TimeProvider time)
 {
     // A one-byte compression flag and a four-byte length.
-    private const int FrameHeaderBytes = 5;
+    public const int FrameHeaderBytes = 5;
 
     // The same error message as in Grpc.AspNetCore.
-    private static readonly Status s_trailingData = new(StatusCode.Internal, "Additional data after the message received.");
+    public static Status TrailingData => new(StatusCode.Internal, "Additional data after the message received.");
 
     /// <summary>
     /// Reserves memory for the call and its message, and waits for the message without consuming it. The caller must return the
@@ -91,7 +91,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
                 var read = await body.ReadAsync(timeout.Token);
                 var sizeBytes = read.Buffer.Length;
                 body.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-                if (sizeBytes > frameBytes) return s_trailingData;
+                if (sizeBytes > frameBytes) return TrailingData;
                 if (read.IsCompleted) return Status.DefaultSuccess;
                 timeout.ReportProgress(sizeBytes);
             }

@@ -20,6 +20,12 @@ internal sealed class AuthorityEncoding : Encoding
     public override int GetChars(byte[] bytes, int byteIndex, int byteCount, char[] chars, int charIndex) =>
         Latin1.GetChars(GetFirstHost(bytes.AsSpan(byteIndex, byteCount)), chars.AsSpan(charIndex));
 
+    // Kestrel decodes through these two. The base class would copy the bytes and the characters to new arrays for each request.
+    public override unsafe int GetCharCount(byte* bytes, int count) => GetFirstHost(new(bytes, count)).Length;
+
+    public override unsafe int GetChars(byte* bytes, int byteCount, char* chars, int charCount) =>
+        Latin1.GetChars(GetFirstHost(new(bytes, byteCount)), new Span<char>(chars, charCount));
+
     public override int GetMaxCharCount(int byteCount) => byteCount;
 
     public override int GetByteCount(char[] chars, int index, int count) => Latin1.GetByteCount(chars, index, count);

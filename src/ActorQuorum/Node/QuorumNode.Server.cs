@@ -12,6 +12,8 @@ namespace ActorQuorum;
 /// <content>Capabilities used only by the client-facing server.</content>
 public sealed partial class QuorumNode : IServedNode
 {
+    internal ReplicaView View => _instance.Actors.View;
+
     internal ProblemBoard Problems => _instance.Actors.View.Problems;
 
     internal LostKeys LostKeys => new(this, _instance.Actors.Replica, _services.Time);

@@ -31,6 +31,10 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>Raised by the ElectionActor when the members change or become known.</summary>
     public event Action? MembersChanged;
 
+    public ulong ClusterId => clusterId;
+
+    public MemberId Self => self.Id;
+
     /// <summary>This node's client address in the last committed configuration, or null if the log has none.</summary>
     public string? CommittedClientAddress { get; private set; }
 

@@ -1,0 +1,147 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Diagnostics;
+using System.IO.Pipelines;
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Http;
+using ActorQuorum.Server.Metrics;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server.Grpc;
+
+/// <summary>
+/// Serves the ordinary calls of the KV service without Grpc.AspNetCore. A call is ordinary if its message is small and arrives in one
+/// piece, and if the node has started and has memory for it. Any other call goes to <paramref name="general"/> with its body unread.
+/// Clients and metrics must not be able to tell the two paths apart.
+/// </summary>
+internal sealed class DirectCalls(
+    KeyValueService keys, GrpcMiddleware general, CallDrain drain, StartupGate startup, LeaderRequirement leader, AdminAddress? admin,
+    MemoryBudget budget, SlowClientGuard clients, ServerInstruments instruments, ILogger log)
+{
+    private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
+
+    // The same error message as in Grpc.AspNetCore.
+    private static readonly Status s_deadlineExceeded = new(StatusCode.DeadlineExceeded, "Deadline Exceeded");
+
+    public async Task HandleAsync(HttpContext context, GrpcRoute route)
+    {
+        var (startedAt, body, aborted) = (Stopwatch.GetTimestamp(), context.Request.BodyReader, context.RequestAborted);
+        var (isDirect, takenBytes, code) = (true, 0, StatusCode.Internal);
+        CancellationTokenSource? deadline = null;
+        drain.BeginShortCall(context);
+        instruments.RecordStart(route.Tally);
+        try
+        {
+            var read = IsOrdinary(context, out var timeout) ? await body.ReadAsync(aborted) : default(ReadResult?);
+            if (read is null || TryTake(body, read.Value.Buffer, ref takenBytes) is not { } message)
+            {
+                isDirect = false;
+                await general.ContinueAsync(context, route, startedAt);
+                return;
+            }
+
+            if (timeout > TimeSpan.Zero) (deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(timeout);
+            var cancellationToken = deadline?.Token ?? aborted;
+            if (!read.Value.IsCompleted) ExpectEnd(body, await body.ReadAsync(cancellationToken));
+            route.Tally.RecordReceived(message.Length - Command.PrefixBytes);
+
+            var request = keys.Prepare(route.StoreKind!.Value, message, context, isJson: false);
+            var sending = keys.SendAsync(request, cancellationToken);
+
+            // The node does not interrupt a query that is running.
+            var result = await (deadline is null || request.Read is null ? sending : sending.WaitAsync(cancellationToken));
+            var answer = await keys.AnswerAsync(request, result, context, cancellationToken);
+
+            // Kestrel would buffer and copy what is written before the start.
+            context.Response.ContentType = GrpcMiddleware.ContentType;
+            await context.Response.StartAsync(CancellationToken.None);
+            route.Tally.RecordSent(Write(answer, context));
+            if (answer.WrittenBytes < answer.Payload.Length) await clients.WriteAsync(context, answer.Payload[answer.WrittenBytes..]);
+            code = StatusCode.OK;
+        }
+        catch (Exception error) when (isDirect && error.IsClientDisconnect(context))
+        {
+            code = StatusCode.Cancelled;
+            if (!context.Response.HasStarted) GrpcMiddleware.Refuse(context.Response, ErrorTable.Cancelled);
+        }
+        catch (Exception error) when (isDirect && !context.Response.HasStarted)
+        {
+            var refusal = error as RpcException ?? ToStatus(error, route, deadline, aborted).ToException(error);
+            GrpcMiddleware.Refuse(context.Response, refusal.Status, refusal.Trailers);
+            code = refusal.StatusCode;
+        }
+        finally
+        {
+            deadline?.Dispose();
+            budget.Return(takenBytes);
+            if (isDirect) instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt);
+            drain.EndShortCall();
+        }
+    }
+
+    private static void ExpectEnd(PipeReader body, in ReadResult read)
+    {
+        var isEmpty = read.Buffer.IsEmpty;
+        body.AdvanceTo(read.Buffer.End);
+        if (!isEmpty) throw RequestLimits.TrailingData.ToException();
+    }
+
+    /// <summary>Writes the message, or the start of a long one, and sets the status. Returns the size of the whole message.</summary>
+    private static int Write(StoreAnswer answer, HttpContext context)
+    {
+        var (writer, headerBytes) = (context.Response.BodyWriter, answer.Header.FieldSize);
+        var start = writer.GetSpan(PrefixBytes + headerBytes);
+        start[0] = 0;
+        BinaryPrimitives.WriteInt32BigEndian(start[1..], headerBytes + answer.Payload.Length);
+        answer.Header.WriteField(start.Slice(PrefixBytes, headerBytes));
+        writer.Advance(PrefixBytes + headerBytes);
+        if (answer.WrittenBytes > 0) writer.Write(answer.Payload.Span[..answer.WrittenBytes]);
+        ((IHttpResponseTrailersFeature)context.Features[typeof(IHttpResponseTrailersFeature)]!).Trailers.GrpcStatus = "0";
+        return headerBytes + answer.Payload.Length;
+    }
+
+    /// <summary>A host that traces its requests has an activity, to which Grpc.AspNetCore adds its tags.</summary>
+    private bool IsOrdinary(HttpContext context, out TimeSpan timeout)
+    {
+        timeout = default;
+        var headers = context.Request.Headers;
+        return headers.ContentType == GrpcMiddleware.ContentType && Activity.Current is null
+            && (headers.GrpcTimeout.Count == 0 || (GrpcTimeout.TryParse(headers.GrpcTimeout!, out timeout) && timeout > TimeSpan.Zero))
+            && !startup.IsStarting && startup.Progress is null && !leader.ShouldReject(context.Request)
+            && admin?.IsUsedBy(context.Connection) != true;
+    }
+
+    /// <summary>Consumes the bytes if they are exactly one small, uncompressed message, for which the budget has room.</summary>
+    private byte[]? TryTake(PipeReader body, in ReadOnlySequence<byte> bytes, ref int takenBytes)
+    {
+        var length = bytes.Length - PrefixBytes;
+        if (length > MemoryBudget.SmallBytes || bytes.FirstSpan is not [0, _, _, _, _, ..] first
+            || BinaryPrimitives.ReadInt32BigEndian(first[1..]) != length || !budget.TryTakeRequest(length + MemoryBudget.CallBytes))
+        {
+            body.AdvanceTo(bytes.Start);
+            return null;
+        }
+
+        takenBytes = (int)length + MemoryBudget.CallBytes;
+        var message = KeyValueBase.CopyRequest(bytes.Slice(PrefixBytes));
+        body.AdvanceTo(bytes.End);
+        return message;
+    }
+
+    private Status ToStatus(Exception error, GrpcRoute route, CancellationTokenSource? deadline, CancellationToken aborted)
+    {
+        if (error is QuorumException refusal) return ErrorTable.ToStatus(refusal.Error);
+        if (aborted.IsCancellationRequested) return ErrorTable.Cancelled;
+        if (deadline is { IsCancellationRequested: true }) return s_deadlineExceeded;
+        log.LogError(error, "{Method} failed with an internal error", route.Method.FullName);
+        return ErrorTable.InternalError;
+    }
+}
