@@ -18,7 +18,7 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
         new("truncation into a deleted segment rejected",
             new Edit("src/ActorQuorum/Durability/Log/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
         {
-            FirstSeed = 1226, Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
+            FirstSeed = 5028, Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
         },
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.

@@ -64,6 +64,13 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         return new(number, key);
     }
 
+    /// <summary>Returns the number of a command if it is a put in the given session of a node.</summary>
+    public static long? FindPutNumber(ReadOnlySpan<byte> command, long session) =>
+        command is [NodeNumberFormat, (byte)CommandKind.Put, .. var rest]
+        && WriteNumber.TryRead(rest, out var write) && write.Session == session
+            ? write.Number
+            : null;
+
     private static bool IsCommandOf(byte kind, ReadOnlySpan<byte> command) => command is [_, var inner, ..] && inner == kind;
 
     private static byte[] Wrap(ReadOnlySpan<byte> command, byte format, int partBytes)

@@ -123,7 +123,7 @@ internal sealed partial class RaftCore
         SendAcknowledgement();
         CollectPersist();
         CollectApply();
-        _log.LimitMemory(_options.LogMemoryBytes);
+        LimitLogMemory();
         ReportConfiguration();
         Watcher?.TurnEnded(_effects);
         return _effects;
@@ -197,6 +197,18 @@ internal sealed partial class RaftCore
             _log.LastIndex, _log.Generation, _persistSequence, [.. _onceDurable]) { Base = logBase };
         _onceDurable.Clear();
         _isStateChanged = false;
+    }
+
+    /// <summary>
+    /// Few of the entries that are applied and replicated stay in memory, because each garbage collection would copy them. Only a
+    /// follower that is behind at the next election still needs them.
+    /// </summary>
+    private void LimitLogMemory()
+    {
+        var settled = _applyingIndex;
+        foreach (var follower in _followers) settled = Math.Min(settled, follower.MatchIndex);
+        var neededBytes = _log.SizeBetween(Math.Clamp(settled, _log.BaseIndex, _log.LastIndex), _log.LastIndex);
+        _log.LimitMemory(Math.Min(_options.LogMemoryBytes, Math.Max(neededBytes, _options.SettledLogMemoryBytes)));
     }
 
     private void OnPersisted(Persisted persisted)

@@ -67,6 +67,9 @@ internal sealed record RaftOptions
     /// </summary>
     public long LogMemoryBytes { get; init; } = long.MaxValue;
 
+    /// <summary>A lower limit than <see cref="LogMemoryBytes"/>, for entries that are applied and that no follower lacks.</summary>
+    public long SettledLogMemoryBytes { get; init; } = long.MaxValue;
+
     /// <summary>The maximum total size of uncommitted entries in a leader's log. Further proposals are refused.</summary>
     public long UncommittedSizeBytes { get; init; } = 1L << 30;
 

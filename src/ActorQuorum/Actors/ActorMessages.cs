@@ -34,6 +34,11 @@ internal sealed record MembershipTurn(
 /// <summary>Makes the node reject new requests and fail the pending ones.</summary>
 internal sealed record StopNode(Action Stopped, ShutdownReason Reason);
 
+// To the ElectionActor.
+
+/// <summary>All that one turn of the NodeActor has for the ElectionActor, in order.</summary>
+internal sealed record ElectionWork(ImmutableArray<object> Messages);
+
 // To the StorageActor.
 
 /// <summary>Changes to write to the log, and the commands among them for which a request on this node waits.</summary>

@@ -28,12 +28,24 @@ internal abstract class TurnActor : ActorBase
     {
     }
 
+    /// <summary>Returns the size of a batch, or one for any other message.</summary>
+    protected virtual int CountItems(object message) => 1;
+
+    /// <summary>Counts an item of a batch like a message. Returns false if the turn is full.</summary>
+    protected bool TryExtendTurn()
+    {
+        if (_remainingInTurn == 1) return false;
+        _remainingInTurn--;
+        return true;
+    }
+
     protected sealed override bool Receive(object message)
     {
         if (_context.Lifetime.HasEnded) return true;
         try
         {
-            if (_remainingInTurn == 0) _remainingInTurn = _context.LimitTurn?.Invoke(_cell.NumberOfMessages + 1) ?? _limit;
+            if (_remainingInTurn == 0)
+                _remainingInTurn = _context.LimitTurn?.Invoke(_cell.NumberOfMessages + CountItems(message)) ?? _limit;
             Handle(message);
             if (--_remainingInTurn > 0 && _cell.HasMessages) return true;
             _remainingInTurn = 0;

@@ -118,6 +118,7 @@ internal sealed class Replica(
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
         LogMemoryBytes = LogMemoryBytes,
+        SettledLogMemoryBytes = LogMemoryBytes / 64,
         TrailingEntries = SnapshotOptions.TrailingEntries,
         TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,
         HeldEntries = SnapshotOptions.HeldEntries,

@@ -20,11 +20,23 @@ internal enum WaitEnd
 /// <summary>How a request's wait for an index has ended. Only an applied command has a result.</summary>
 internal readonly record struct EndedWait(long RequestId, WaitEnd End, long Index, CommandResult? Result = null);
 
+/// <summary>
+/// The successful result of a put that this node has numbered, and another node has appended to the log. Other commands wait for the
+/// leader's result, because their effect can depend on a value that the leader has lost, and that an operator may give up.
+/// </summary>
+internal readonly record struct OwnWrite(long Number, CommandResult Result);
+
 /// <summary>The StorageActor has applied entries or installed a snapshot, and has published the new state.</summary>
 /// <param name="Leases">The leases that were granted or removed, or null. Handle them before the waits.</param>
 /// <param name="Waits">The waits that have ended.</param>
 /// <param name="IsPaused">Whether more entries are waiting. They follow once these results are sent, so that none pile up.</param>
-internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<EndedWait> Waits, bool IsPaused = false);
+internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<EndedWait> Waits, bool IsPaused = false)
+{
+    public ImmutableArray<OwnWrite> OwnWrites { get; init; } = [];
+
+    /// <summary>Whether a snapshot was installed, so that the results of some entries are unknown.</summary>
+    public bool HasSkippedEntries { get; init; }
+}
 
 /// <summary>The one place that knows which request waits for which log index.</summary>
 internal sealed class IndexWaiters
@@ -52,6 +64,9 @@ internal sealed class IndexWaiters
 
     /// <summary>Whether a command waits for the next entry to apply.</summary>
     public bool IsAwaited(long index) => _commands.TryPeek(out _, out var first) && first == index;
+
+    /// <summary>Whether this node has appended the next entry to apply, as the leader.</summary>
+    public bool IsOwn(Entry next) => _commands.TryPeek(out var first, out _) && (first.Index, first.Term) == (next.Index, next.Term);
 
     public void EndCommands(Entry applied, CommandResult? result)
     {

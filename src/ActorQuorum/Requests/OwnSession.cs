@@ -17,9 +17,12 @@ internal sealed class OwnSession(Replica node, PendingRequests pending)
         entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) >= FeatureLevel.WriteSessions)?.Index ?? 0;
 
     /// <summary>The requests that have the numbers from the floor upwards.</summary>
-    private readonly Queue<long> _requestIds = new();
-
+    private readonly Dictionary<long, long> _requestIds = [];
+    private long _floor;
     private long _nextNumber;
+
+    /// <summary>Returns the unanswered request that got a number, or null.</summary>
+    public Request? Find(long number) => _requestIds.TryGetValue(number, out var id) ? pending.Find(id) : null;
 
     /// <summary>
     /// Numbers a command, unless its client has, or the cluster's feature level forbids it. Returns false if the command should wait,
@@ -37,11 +40,10 @@ internal sealed class OwnSession(Replica node, PendingRequests pending)
         }
         else if (state.View.Level >= FeatureLevel.WriteSessions)
         {
-            while (_requestIds.TryPeek(out var id) && pending.Find(id) is null) _requestIds.Dequeue();
-            var number = new WriteNumber((long)node.Seed, _nextNumber, _nextNumber - _requestIds.Count, state.AppliedIndex);
+            while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
+            var number = new WriteNumber((long)node.Seed, _nextNumber, _floor, state.AppliedIndex);
             request.Numbered = WriteEnvelope.AddNumber(request.Payload.Span, number with { IsFromNode = true });
-            _requestIds.Enqueue(request.Id);
-            _nextNumber++;
+            _requestIds.Add(_nextNumber++, request.Id);
         }
 
         return !request.Numbered.IsEmpty || state.AppliedIndex >= _levelIndex

@@ -9,11 +9,15 @@ namespace ActorQuorum.Requests;
 /// </summary>
 internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forward forward) : IReplyTo
 {
-    public void Answer(CommandResult result) => Answer(result, index: 0);
+    public void Answer(CommandResult result) => Answer(result, index: 0, isFromEntry: false);
 
     /// <summary>Sends the result of an entry. The follower passes it on once it has applied that entry too.</summary>
-    public void Answer(CommandResult result, long index) =>
+    public void Answer(CommandResult result, long index, bool isFromEntry)
+    {
+        // Only an empty result is certain to be the same on the follower, which may lack the memory or a value for any other.
+        if (isFromEntry && forward.AnswersItself && result is { IsSuccess: true, Payload.IsEmpty: true }) return;
         outbox.Send(follower, new ForwardReply(forward.RequestId, result, null, null) { AppliedIndex = index });
+    }
 
     public void AnswerFrom(KeyValueView view) => throw new UnreachableException("a follower answers its queries from its own state");
 

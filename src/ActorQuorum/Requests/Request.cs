@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 
@@ -60,12 +61,18 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>Whether an attempt was abandoned without an answer. If so, no later error proves that the command had no effect.</summary>
     public bool MayBeApplied { get; set; }
 
+    /// <summary>Whether this node will find the result in its log (<see cref="OwnWrite"/>). A retry relies on the leader.</summary>
+    public bool AnswersItself => Numbered.Length > Payload.Length && !MayBeApplied && (CommandKind)Payload.Span[1] == CommandKind.Put;
+
     public TimeSpan Timeout { get; } = timeout;
 
     public IReplyTo ReplyTo { get; } = replyTo;
 
     /// <summary>Whether a follower forwarded the request to this node. A request is never forwarded twice.</summary>
     public bool IsForwarded { get; init; }
+
+    /// <summary>Whether the caller has given up. A cancellation can overtake a request that is still in the inbox.</summary>
+    public bool IsCancelled { get; set; }
 
     public string? Processor { get; set; }
 
@@ -87,4 +94,7 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     /// <summary>The leader that got the latest attempt.</summary>
     public MemberId SentTo { get; set; }
+
+    public Forward ToForward(TimeSpan now) =>
+        new(Id, Kind, Kind == RequestKind.Query ? default : Outgoing, Deadline - now) { AnswersItself = AnswersItself };
 }

@@ -37,7 +37,7 @@ public sealed class ExactlyOnceTests
     public void A_forwarded_write_survives_its_leader(string lost, bool isSilent)
     {
         _cluster.Drop(message => message.Kind == lost);
-        var put = _cluster.Put(_follower, "a", "1");
+        var put = lost == "Forward" ? _cluster.Put(_follower, "a", "1") : _cluster.CompareAndSet(_follower, "a", null, "1");
         _cluster.RunFor(TimeSpan.FromSeconds(0.2));
         _cluster.Drop(null);
 
@@ -51,13 +51,26 @@ public sealed class ExactlyOnceTests
     public void The_late_answer_of_a_former_leader_counts()
     {
         _cluster.Delay(message => message.Kind == "ForwardReply" ? TimeSpan.FromSeconds(2) : TimeSpan.Zero);
-        var put = _cluster.Put(_follower, "a", "1");
+        var put = _cluster.CompareAndSet(_follower, "a", null, "1");
         _cluster.RunFor(TimeSpan.FromSeconds(0.1));
         _cluster.Drop(message => message.Kind == "Forward" || (message.From == _follower.Name && message.Kind == "RequestVote"));
 
         _cluster.Pause(_leader, TimeSpan.FromSeconds(10));
 
         (Finish(put).Result?.Revision, _cluster.Leader == _leader).ShouldBe((2, false));
+    }
+
+    [Fact]
+    public void A_put_whose_entry_reaches_its_follower_in_a_snapshot_is_answered()
+    {
+        _cluster.Drop(message => message.To == _follower.Name && message.Kind == "AppendEntries");
+        var put = _cluster.Put(_follower, "a", "1", timeoutSeconds: 9);
+        _cluster.RunUntil(() => _leader.Revision == 2, "the leader has applied the write");
+        for (var i = 0; i < 60; i++) Finish(_cluster.Put(_leader, "b", "1"));
+
+        _cluster.Drop(null);
+
+        (Finish(put).Result?.Revision, _leader.Revision).ShouldBe((2, 62));
     }
 
     [Fact]
@@ -163,7 +176,7 @@ public sealed class ExactlyOnceTests
     private SimulatedRequest ApplyWithoutAnswer(int timeoutSeconds)
     {
         _cluster.Drop(message => message.Kind == "ForwardReply");
-        var put = _cluster.Put(_follower, "a", "1", timeoutSeconds);
+        var put = _cluster.CompareAndSet(_follower, "a", null, "1", timeoutSeconds);
         _cluster.RunUntil(() => _leader.Revision == 2, "the leader has applied the write");
         _cluster.Isolate(_follower);
         _cluster.RunFor(TimeSpan.FromSeconds(1));

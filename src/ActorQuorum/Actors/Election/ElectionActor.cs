@@ -39,6 +39,14 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         switch (message)
         {
             case Received received: OnReceived(received); break;
+            case ElectionWork(var messages):
+                foreach (var each in messages)
+                {
+                    Handle(each);
+                    TryExtendTurn();
+                }
+
+                break;
             case Tick tick: OnTick(tick); break;
             case HandOver handOver:
                 if (core.Role == Role.Leader) _fitness.Resign(_context.Now);

@@ -22,12 +22,13 @@ internal sealed class NodeActor : TurnActor
     private readonly DutyContext _dutyContext;
     private readonly IDuty[] _duties;
     private readonly RequestRouter _router;
+    private readonly List<object> _forElection = [];
 
     public NodeActor(ActorHost context, Replica node, PendingRequests pending)
         : base(context, node.Options.Limits.TurnMessages)
     {
         (_context, _pending) = (context, pending);
-        var duty = _dutyContext = new(node, () => context.Now, message => FindReceiver(message).Tell(message)) { Clock = context.Time };
+        var duty = _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
         var space = new SpaceAlarms(duty);
         var leases = new LeaseKeeper(duty, () => space.HasRoom);
 
@@ -39,15 +40,18 @@ internal sealed class NodeActor : TurnActor
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
             new HeapWatch(duty, context.Lifetime, pending.Memory),
         ];
-        _router = new(context, node, pending, _duties, leases);
+        _router = new(context, node, pending, _duties, leases, _forElection);
     }
 
     protected override void Handle(object message)
     {
         switch (message)
         {
-            case Request request: _router.Accept(request); break;
-            case RequestCancelled(var request): _pending.Remove(request); break;
+            case RequestInbox inbox: Accept(inbox); break;
+            case RequestCancelled(var request):
+                request.IsCancelled = true;
+                _pending.Remove(request);
+                break;
             case StateApplied applied: OnStateApplied(applied); break;
             case ElectionTurn turn: OnElectionTurn(turn); break;
             case FromPeer(var from, Forward forward): _router.Accept(from, forward); break;
@@ -63,7 +67,7 @@ internal sealed class NodeActor : TurnActor
             case DutyMessage: TellDuties(message); break;
             case NodeTick: OnTick(); break;
             case PeerLost(var peer):
-                _context.Election.Tell(new Unreachable(peer));
+                _forElection.Add(new Unreachable(peer));
                 TellDuties(message);
                 _router.OnPeerLost(peer);
                 break;
@@ -79,14 +83,39 @@ internal sealed class NodeActor : TurnActor
         }
     }
 
-    protected override void EndTurn() => _router.Flush();
-
-    private IActorRef FindReceiver(object dutyWork) => dutyWork switch
+    protected override void EndTurn()
     {
-        AwaitIndexes or MeasureSpace => _context.Storage,
-        HashState => _context.Upkeep,
-        _ => _context.Election,
-    };
+        _router.Flush();
+        if (_forElection.Count > 0) _context.Election.Tell(_forElection is [var only] ? only : new ElectionWork([.. _forElection]));
+        _forElection.Clear();
+    }
+
+    protected override int CountItems(object message) => message is RequestInbox inbox ? Math.Max(1, inbox.Count) : 1;
+
+    private static void TellAfterPass(IActorRef receiver, object message)
+    {
+        if (EventLoop.Current is { } loop) loop.AfterPass(() => receiver.Tell(message));
+        else receiver.Tell(message);
+    }
+
+    /// <summary>Takes one turn's worth of requests. The rest waits until the other actors have run and their messages are sent.</summary>
+    private void Accept(RequestInbox inbox)
+    {
+        while (inbox.Take() is { } request)
+        {
+            if (!request.IsCancelled) _router.Accept(request);
+            if (!TryExtendTurn()) break;
+        }
+
+        if (inbox.EndTaking()) TellAfterPass(Self, inbox);
+    }
+
+    private void SendDutyWork(object work)
+    {
+        if (work is AwaitIndexes or MeasureSpace) _context.Storage.Tell(work);
+        else if (work is HashState) _context.Upkeep.Tell(work);
+        else _forElection.Add(work);
+    }
 
     private void TellDuties(object message)
     {
@@ -125,14 +154,13 @@ internal sealed class NodeActor : TurnActor
             else _router.OnWaitEnded(wait);
         }
 
+        foreach (var write in applied.OwnWrites) _router.OnOwnWriteApplied(write);
+        if (applied.HasSkippedEntries) _router.OnEntriesSkipped();
         _router.RouteWaiting();
         if (!applied.IsPaused) return;
 
         // Resume after the other actors have run. A heartbeat passes through several Akka.Remote actors, and would otherwise wait for
         // the StorageActor at each step.
-        if (EventLoop.Current is { } loop) loop.AfterPass(ResumeApplying);
-        else ResumeApplying();
+        TellAfterPass(_context.Storage, ApplyMore.Instance);
     }
-
-    private void ResumeApplying() => _context.Storage.Tell(ApplyMore.Instance);
 }

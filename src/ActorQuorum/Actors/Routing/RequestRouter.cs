@@ -10,7 +10,8 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Routing;
 
 /// <summary>Takes each request to the local core, the published state or the leader, and answers it exactly once.</summary>
-internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases)
+internal sealed class RequestRouter(
+    ActorHost context, Replica node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases, List<object> forElection)
 {
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not repeat it";
     private const string NoReason = "the leader gave no reason";
@@ -114,7 +115,7 @@ internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequ
         if (pending.Find(wait.RequestId) is not { } request) return;
         if (wait.End == WaitEnd.Applied)
         {
-            if (wait.Result is { } result) Complete(request, request.Result ?? result, wait.Index);
+            if (wait.Result is { } result) Complete(request, request.Result ?? result, wait.Index, isFromEntry: true);
             else if (request.Stage == RequestStage.InStorage) Answer(request);
         }
         else if (request.Stage == RequestStage.InCore)
@@ -122,6 +123,19 @@ internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequ
             if (wait.End == WaitEnd.Replaced) pending.Requeue(request);
             else pending.Abandon(request, "a snapshot from the leader replaced the command's log entry; read the data before you retry");
         }
+    }
+
+    /// <summary>Answers a forwarded command from this node's own state machine, which gets the same result as the leader's.</summary>
+    public void OnOwnWriteApplied(OwnWrite write)
+    {
+        if (_session.Find(write.Number) is { } request && pending.Remove(request)) request.ReplyTo.Answer(write.Result);
+    }
+
+    /// <summary>A snapshot may include forwarded commands that the leader will not answer. A retry returns their results.</summary>
+    public void OnEntriesSkipped()
+    {
+        foreach (var request in pending.GetSent().Where(request => request is { Stage: RequestStage.Forwarded, AnswersItself: true }))
+            pending.Abandon(request, "a snapshot from the leader may include the command");
     }
 
     public void OnPeerLost(MemberId peer)
@@ -192,7 +206,7 @@ internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequ
             // A full store must not refuse the retry of a write that has succeeded.
             if (request.Kind == RequestKind.Command && node.Store.FindEarlierResult(request.Outgoing) is { } earlier
                 && node.View.State is var state && state.View.Revision >= earlier.Revision)
-                Complete(request, earlier, state.AppliedIndex);
+                Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);
             else pending.Refuse(request, hold.Error, hold.Reason!);
         }
@@ -213,8 +227,7 @@ internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequ
             pending.Fail(request, QuorumError.NotAMember,
                 $"{node.Name} was removed from its cluster: send the request to a member, or add this node again");
         }
-        else if (_leader.IsNone || !_outbox.Send(_leader, new Forward(
-            request.Id, request.Kind, request.Kind == RequestKind.Query ? default : request.Outgoing, request.Deadline - context.Now)))
+        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(context.Now)))
         {
             pending.Defer(request);
         }
@@ -245,15 +258,15 @@ internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequ
         {
             node.Tally.Proposals++;
             _growth.Add(request);
-            context.Election.Tell(new Propose(request.Id, request.Outgoing));
+            forElection.Add(new Propose(request.Id, request.Outgoing));
         }
         else if (request.IsQuery)
         {
-            context.Election.Tell(new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
+            forElection.Add(new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
         }
         else if (MembershipChange.TryDecode(request.Payload.Span, out var change))
         {
-            context.Election.Tell(new ChangeMembers(request.Id, change!));
+            forElection.Add(new ChangeMembers(request.Id, change!));
         }
         else
         {
@@ -289,11 +302,11 @@ internal sealed class RequestRouter(ActorHost context, Replica node, PendingRequ
     }
 
     /// <summary>Answers a command that this node has applied as the leader.</summary>
-    private void Complete(Request request, CommandResult result, long index)
+    private void Complete(Request request, CommandResult result, long index, bool isFromEntry)
     {
         if (pending.HandleExpiry(request, result) || !pending.Remove(request)) return;
         node.Tally.ProposalSeconds.Record((context.Now - (request.Deadline - request.Timeout)).TotalSeconds);
-        if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, index);
+        if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, index, isFromEntry);
         else request.ReplyTo.Answer(result);
     }
 

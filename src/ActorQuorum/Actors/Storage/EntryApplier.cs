@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
@@ -29,8 +30,11 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private static readonly TimeSpan s_replaySliceTime = TimeSpan.FromMilliseconds(20);
 
     private readonly KeyValueStore _store = node.Store;
+    private readonly long _session = (long)node.Seed;
     private readonly Queue<ImmutableArray<Entry>> _toApply = new();
     private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
+    private readonly List<OwnWrite> _ownWrites = [];
+    private bool _hasSkippedEntries;
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
     private IDiskThread? _worker;
@@ -116,7 +120,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             ImmutableArray<Entry> later = [.. _toApply.SelectMany(entries => entries).Where(entry => entry.Index > metadata.Index)];
             _toApply.Clear();
             if (!later.IsEmpty) _toApply.Enqueue(later);
-            (_nextEntryOffset, _isCommandUnfinished) = (0, false);
+            (_nextEntryOffset, _isCommandUnfinished, _hasSkippedEntries) = (0, false, true);
             (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
             _giveUps.OnInstalled();
             SetBlocking(null);
@@ -141,7 +145,11 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         if (_refusedIndex > 0) return;
         var (leases, waits) = (_store.TakeLeaseChanges(), waiters.TakeEnded(_appliedIndex));
-        if (leases is not null || !waits.IsEmpty || isPaused) context.Node.Tell(new StateApplied(leases, waits, isPaused));
+        if (leases is null && waits.IsEmpty && !isPaused && _ownWrites.Count == 0 && !_hasSkippedEntries) return;
+        context.Node.Tell(
+            new StateApplied(leases, waits, isPaused) { OwnWrites = [.. _ownWrites], HasSkippedEntries = _hasSkippedEntries });
+        _ownWrites.Clear();
+        _hasSkippedEntries = false;
     }
 
     private void Publish()
@@ -221,6 +229,8 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             if (_store.Values?.Blocking is not null) SetBlocking(null);
             answerBytes += result.Payload.Length;
             _giveUps.OnApplied(entry);
+            if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _session) is { } number)
+                _ownWrites.Add(new(number, result));
         }
         else if (entry.Kind == EntryKind.FeatureLevel)
         {

@@ -14,6 +14,7 @@ namespace ActorQuorum.Node.Instances;
 /// <summary>A node's five actors. This is the one place that assembles them, in production and in the simulator.</summary>
 internal sealed class RaftActors
 {
+    private readonly RequestInbox _inbox = new();
     private readonly ITimer _timer;
 
     public RaftActors(ActorHost context, Replica node)
@@ -46,7 +47,12 @@ internal sealed class RaftActors
     /// <summary>Owned by the NodeActor. Other threads may only read the counts.</summary>
     public PendingRequests Pending { get; }
 
-    public void Submit(Request request) => Context.Node.Tell(request);
+    public int QueuedRequests => _inbox.Count;
+
+    public void Submit(Request request)
+    {
+        if (_inbox.Add(request)) Context.Node.Tell(_inbox);
+    }
 
     public void Cancel(Request request) => Context.Node.Tell(new RequestCancelled(request));
 

@@ -193,7 +193,9 @@ internal sealed class RaftInstruments : IDisposable
     private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
 
     private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Context.Mailboxes.Select(
-        mailbox => new Measurement<long>(mailbox.Waiting, new KeyValuePair<string, object?>("actor", mailbox.Actor)));
+        mailbox => new Measurement<long>(
+            mailbox.Waiting + (mailbox.Actor == "node" ? actors.QueuedRequests : 0),
+            new KeyValuePair<string, object?>("actor", mailbox.Actor)));
 
     /// <summary>Leaves out removed members, which would otherwise look disconnected for as long as the process runs.</summary>
     private IEnumerable<Measurement<long>> MeasurePeers(ActorTally tally, Func<PeerTally, long> value) => tally.Peers

@@ -13,6 +13,7 @@ internal static partial class MessageEncoding
         Kind = (Wire.RequestKind)forward.Kind,
         Payload = Wrap(forward.Payload),
         TimeoutTicks = (ulong)Math.Clamp(forward.Timeout.Ticks, 0, TimeoutLimit.Ticks),
+        AnswersItself = forward.AnswersItself,
     };
 
     private static Wire.ForwardReply ToWire(ForwardReply reply)
@@ -43,7 +44,10 @@ internal static partial class MessageEncoding
         Number(m.RequestId), ToEnum((int)m.Kind, RequestKind.Lease), m.Payload.Memory,
         m.TimeoutTicks <= (ulong)TimeoutLimit.Ticks
             ? new TimeSpan((long)m.TimeoutTicks)
-            : throw new MalformedMessageException($"a timeout of {m.TimeoutTicks} ticks exceeds {TimeoutLimit}"));
+            : throw new MalformedMessageException($"a timeout of {m.TimeoutTicks} ticks exceeds {TimeoutLimit}"))
+    {
+        AnswersItself = m.AnswersItself,
+    };
 
     private static RequestBatch FromWire(Wire.RequestBatch m) => new([.. m.Forwards.Select(FromWire)], [.. m.Replies.Select(FromWire)]);
 

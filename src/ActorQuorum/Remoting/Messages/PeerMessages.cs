@@ -29,7 +29,11 @@ internal enum RequestKind
 /// <param name="Kind">The kind of the request.</param>
 /// <param name="Payload">The encoded request. Empty for a query, because the follower only needs a read index.</param>
 /// <param name="Timeout">The time left until the follower's deadline.</param>
-internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<byte> Payload, TimeSpan Timeout) : PeerMessage;
+internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<byte> Payload, TimeSpan Timeout) : PeerMessage
+{
+    /// <summary>Whether the follower needs no reply if the command's entry succeeds with an empty result. A reply does no harm.</summary>
+    public bool AnswersItself { get; init; }
+}
 
 /// <summary>The leader's answer to <see cref="Forward"/>: a command's result, the read index for a query, or an error.</summary>
 /// <param name="RequestId">The follower's number for the request.</param>

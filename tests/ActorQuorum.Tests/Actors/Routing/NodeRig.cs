@@ -67,6 +67,8 @@ internal sealed class NodeRig
 
     public RecordedPeers Peers { get; } = new();
 
+    public IReadOnlyList<object> Election => _rig.Election;
+
     public IReadOnlyList<object> Storage => _rig.Storage;
 
     /// <summary>Returns the ids of the commands that were proposed to the core since the last call.</summary>
@@ -91,7 +93,7 @@ internal sealed class NodeRig
     /// <summary>Returns a command of the given size. Only its prefix is valid.</summary>
     public static ReadOnlyMemory<byte> Put(long sizeBytes) => Command.AddPrefix(new byte[sizeBytes], CommandKind.Put);
 
-    public void Tell(object message) => _rig.Tell(_actor, message);
+    public void Tell(object message) => _rig.Tell(_actor, message is Request request ? ToInbox(request) : message);
 
     /// <summary>Reports the results of a core turn, with the given member as the leader. A new leader has applied its log.</summary>
     public void Turn(MemberId leader, ImmutableArray<Refused> refused = default, ImmutableArray<ReadReady> reads = default)
@@ -133,7 +135,7 @@ internal sealed class NodeRig
     {
         var (first, second) = (new RecordedReply(), new RecordedReply());
         foreach (var reply in new[] { first, second })
-            _actor.Tell(new Request(RequestKind.Query, Consistency.Linearizable, default, TimeSpan.FromSeconds(7), reply));
+            _actor.Tell(ToInbox(new(RequestKind.Query, Consistency.Linearizable, default, TimeSpan.FromSeconds(7), reply)));
         if (extraMessage is not null) _actor.Tell(extraMessage);
         _rig.Advance(TimeSpan.Zero);
         return (first, second);
@@ -157,9 +159,16 @@ internal sealed class NodeRig
         return (request, reply);
     }
 
+    private static RequestInbox ToInbox(Request request)
+    {
+        var inbox = new RequestInbox();
+        inbox.Add(request);
+        return inbox;
+    }
+
     private TInput[] TakeInputs<TInput>()
     {
-        TInput[] inputs = [.. _rig.Election.OfType<TInput>()];
+        TInput[] inputs = [.. Election.SelectMany(message => (message as ElectionWork)?.Messages ?? [message]).OfType<TInput>()];
         _rig.Election.Clear();
         return inputs;
     }

@@ -1,0 +1,25 @@
+using ActorQuorum.Actors;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+
+namespace ActorQuorum.Tests.Actors.Routing;
+
+public sealed class RequestInboxTests
+{
+    [Fact]
+    public void Requests_reach_the_core_in_order_and_in_turns_unless_they_were_cancelled()
+    {
+        var (node, inbox) = (new NodeRig(), new RequestInbox());
+        node.Turn(NodeRig.Self);
+        Request[] requests = [.. Enumerable.Range(0, 20).Select(_ =>
+            new Request(RequestKind.Command, Consistency.Linearizable, NodeRig.Put(10), TimeSpan.FromSeconds(7), new RecordedReply()))];
+
+        requests.Count(inbox.Add).ShouldBe(1);
+        node.Tell(new RequestCancelled(requests[^1]));
+        node.Tell(inbox);
+
+        node.Election.Select(work => ((ElectionWork)work).Messages.Length).ShouldBe([8, 8, 3]);
+        node.TakeProposalIds().ShouldBe(requests[..^1].Select(request => request.Id));
+        inbox.Add(requests[0]).ShouldBeTrue("an emptied inbox must be sent again");
+    }
+}
