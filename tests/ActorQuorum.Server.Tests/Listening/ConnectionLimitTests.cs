@@ -74,7 +74,9 @@ public sealed class ConnectionLimitTests
         var flood = new ConnectionFlood();
         using var port = new SharedPort(
             flood, tls: null, new(NullLogger.Instance, TimeProvider.System), maxConnections: 5, s_timeout, TimeProvider.System);
-        await using var http2 = await port.BindAsync(new IPEndPoint(IPAddress.Loopback, 0));
+
+        // On a thread of the pool, the port accepts all that it can before it returns.
+        await using var http2 = await Task.Run(() => port.BindAsync(new IPEndPoint(IPAddress.Loopback, 0)).AsTask());
         var acceptedCount = flood.Accepted.Count;
         acceptedCount.ShouldBeInRange(6, 10);
 
