@@ -235,9 +235,14 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
     [Trait("Row", "QC-6")]
     public async Task Messages_sent_just_before_a_stop_arrive()
     {
-        var (one, two) = (new TestMember(_systems, 1), new TestMember(_systems, 2));
+        var one = new TestMember(_systems, 1, akka: "akka.remote { flush-wait-on-shutdown = 30s, shutdown-timeout = 40s }");
+        var two = new TestMember(_systems, 2);
         await one.ConnectAsync(two);
-        for (var i = 1; i <= 100; i++) one.Peers.Send(one.Heartbeat(two, i)).ShouldBeTrue();
+
+        // Akka drops what a connection has received if it closes before it has a reader.
+        one.Peers.Send(one.Heartbeat(two)).ShouldBeTrue();
+        await two.ShouldReceiveAsync(m => m is Received, "the connection has a reader");
+        for (var i = 2; i <= 100; i++) one.Peers.Send(one.Heartbeat(two, i)).ShouldBeTrue();
         await one.StopAsync();
         one.Peers.Send(one.Heartbeat(two)).ShouldBeFalse();
         await Eventually.ShouldBeAsync(() => two.Messages.Count(m => m is Received) == 100, "all messages arrive");
