@@ -13,6 +13,7 @@ namespace ActorQuorum.Tests.Remoting;
 public sealed class SocketTransportTests
 {
     private const int PeerQueue = 100;
+    private const int MessageBytes = 100_000;
 
     public static bool HasIPv6 => NetworkInterface.GetAllNetworkInterfaces().Any(
         network => network.GetIPProperties().UnicastAddresses.Any(unicast => unicast.Address.Equals(IPAddress.IPv6Loopback)));
@@ -63,10 +64,11 @@ public sealed class SocketTransportTests
         });
         var receiver = ResolveRemote(one, two, "receiver");
         var load = two.Settings.Setup.Get<InboundLoad>().Value;
-        for (var i = 0; i < messages; i++) receiver.Tell(new TestPeerMessage(new byte[1000]));
+        receiver.Tell(new TestPeerMessage([]));
+        await blocked.Task.InTime();
+        for (var i = 1; i < messages; i++) receiver.Tell(new TestPeerMessage(new byte[1000]));
 
         // The receiver already holds the first message. A loop can block the socket's own thread, and reading then stops even earlier.
-        await blocked.Task.InTime();
         if (runtime == NodeRuntime.Threads) await Eventually.ShouldBeAsync(() => load.Messages >= PeerQueue - 1, "the limit is reached");
 
         // A single socket read can overshoot the limit.
@@ -96,12 +98,9 @@ public sealed class SocketTransportTests
         using var gate = new Gate();
         Start(stuck, "receiver", (_, _) => gate.Wait());
         Start(healthy, "echo", (message, sender) => sender.Tell(message));
-        var receiver = ResolveRemote(one, stuck, "receiver");
-        
-        // More than the receiver's queue and the buffers of both sockets can hold.
-        for (var i = 0; i < 400; i++) receiver.Tell(new TestPeerMessage(new byte[100_000]));
+
         var line = $"Closed the connection with 127.0.0.1:{GetAddress(stuck).Port}: it has not read any data for 0.3 s.";
-        await Eventually.ShouldBeAsync(() => systems.Loggers.Has(line), "the stalled connection is closed");
+        await FloodAsync(one, stuck, () => systems.Loggers.Has(line), "the stalled connection is closed");
         (await ResolveRemote(one, healthy, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
         gate.Open();
     }
@@ -109,19 +108,15 @@ public sealed class SocketTransportTests
     [Fact]
     public async Task The_send_queue_shows_the_messages_that_a_peer_has_not_read()
     {
-        const int MessageBytes = 100_000;
         await using var systems = new NodeSystems();
         var one = systems.Create($"{TestPeerMessage.Settings}akka.remote.socket.stall-timeout = 60s");
         var stuck = systems.Create(TestPeerMessage.Settings, NodeRuntime.Threads, new() { PeerQueue = PeerQueue });
         using var gate = new Gate();
         Start(stuck, "receiver", (_, _) => gate.Wait());
-        var receiver = ResolveRemote(one, stuck, "receiver");
         var (queues, peer) = (SendQueues.Get(one), GetAddress(stuck));
 
-        for (var i = 0; i < 400; i++) receiver.Tell(new TestPeerMessage(new byte[MessageBytes]));
-
-        await Eventually.ShouldBeAsync(
-            () => queues.Measure(peer) is { Messages: > 100 } queue && queue.Bytes > 100 * MessageBytes, "messages wait");
+        await FloodAsync(
+            one, stuck, () => queues.Measure(peer) is { Messages: > 100 } queue && queue.Bytes > 100 * MessageBytes, "messages wait");
         queues.Measure(peer.WithPort(1)).ShouldBe(default);
         gate.Open();
         await Eventually.ShouldBeAsync(() => queues.Measure(peer) == default, "the queue is empty");
@@ -334,6 +329,16 @@ public sealed class SocketTransportTests
         GetAddress(two).ToString().ShouldBe("akka.test://actorquorum@two:1");
         (await ResolveRemote(one, two, "echo").Ask<string>("hello").InTime()).ShouldBe("hello");
     }
+
+    /// <summary>Keeps the send queue filled. A fixed amount might fit into the sockets, whose buffers the system chooses.</summary>
+    private static Task FloodAsync(ActorSystem sender, ActorSystem stuck, Func<bool> until, string description) => Eventually.ShouldBeAsync(
+        () =>
+        {
+            for (var i = 0; i < 4 && SendQueues.Get(sender).Measure(GetAddress(stuck)).Messages < 200; i++)
+                ResolveRemote(sender, stuck, "receiver").Tell(new TestPeerMessage(new byte[MessageBytes]));
+            return until();
+        },
+        description);
 
     /// <summary>Creates a payload that is usually small, but sometimes far larger than the socket buffers.</summary>
     private static byte[] Content(int number)

@@ -157,9 +157,9 @@ internal sealed class SocketAssociation : AssociationHandle
             }
             while (HasMoreToSend());
         }
-        catch (TimeoutException)
+        catch (Exception cause) when (cause is TimeoutException || IsStall(cause))
         {
-            Fail("stall", $"it has not read any data for {_transport.Options.StallTimeout.TotalSeconds:0.#} s");
+            FailAsStalled();
         }
         catch (Exception cause) when (IsDisconnect(cause))
         {
@@ -206,6 +206,10 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             Fail("size", cause.Message);
         }
+        catch (IOException cause) when (IsStall(cause))
+        {
+            FailAsStalled();
+        }
         catch (Exception cause) when (cause is TimeoutException || IsDisconnect(cause))
         {
             // The finally block closes the connection.
@@ -229,6 +233,12 @@ internal sealed class SocketAssociation : AssociationHandle
             EventLoop.EndLending();
         }
     }
+
+    /// <summary>Linux has the same stall timeout and can be first. It reports that to either the read or the write.</summary>
+    private bool IsStall(Exception cause) =>
+        Volatile.Read(ref _isSending) && cause.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut };
+
+    private void FailAsStalled() => Fail("stall", $"it has not read any data for {_transport.Options.StallTimeout.TotalSeconds:0.#} s");
 
     private void Fail(string kind, string reason)
     {
