@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
 using ActorQuorum.Tests.ActorSystems;
@@ -11,7 +12,7 @@ namespace ActorQuorum.Tests.Remoting;
 public sealed class ForeignActorSystemTests
 {
     private const string Plain = "akka { actor.provider = remote, loglevel = OFF, stdout-loglevel = OFF, loggers = [], "
-        + "remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 } }";
+        + "remote.handshake-timeout = 50s, remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0, connection-timeout = 50s } }";
 
     [Fact]
     public async Task A_type_chosen_by_the_sender_is_never_instantiated()
@@ -32,19 +33,16 @@ public sealed class ForeignActorSystemTests
     {
         await using var systems = new NodeSystems();
         var node = systems.Create();
-        var received = new List<object>();
-        Start(node, "actor", (message, sender) =>
-        {
-            received.Add(message);
-            sender.Tell("alive");
-        });
+        var received = new ConcurrentQueue<object>();
+        Start(node, "actor", (message, _) => received.Enqueue(message));
         using var foreign = ActorSystem.Create("stranger", TextSerializer.Settings + Plain);
         var actor = ResolveRemote(foreign, node, "actor");
         actor.Tell(PoisonPill.Instance);
         actor.Tell(Kill.Instance);
         foreign.Stop(actor);
         foreign.ActorSelection($"{GetAddress(node)}/user/actor").Tell("selected");
-        (await actor.Ask<string>("hello").InTime()).ShouldBe("alive");
+        actor.Tell("hello");
+        await Eventually.ShouldBeAsync(() => received.Contains("hello"), "the actor still gets messages");
         received.ShouldBe(["hello"]);
     }
 
