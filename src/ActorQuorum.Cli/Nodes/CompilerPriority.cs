@@ -38,7 +38,7 @@ internal static partial class CompilerPriority
             null, TimeSpan.Zero, s_period);
     }
 
-    /// <summary>Puts the threads with a name behind the main thread. If the system refuses, they keep their priority.</summary>
+    /// <summary>Lowers the priority of the threads with the given name. A refusal by the system is ignored.</summary>
     public static void Lower(string threadName)
     {
         try

@@ -200,7 +200,7 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Few of the entries that are applied and replicated stay in memory, because each garbage collection would copy them. Only a
+    /// Unloads most entries that are applied and replicated, because each garbage collection would copy them. Only a
     /// follower that is behind at the next election still needs them.
     /// </summary>
     private void LimitLogMemory()

@@ -17,7 +17,7 @@ internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consist
 
 /// <summary>
 /// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
-/// <see cref="Prepare"/>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each refuses a call with an <see cref="RpcException"/>.
+/// <see cref="Prepare"/>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each throws to refuse the call.
 /// </summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
 {

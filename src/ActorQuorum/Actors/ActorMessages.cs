@@ -36,7 +36,7 @@ internal sealed record StopNode(Action Stopped, ShutdownReason Reason);
 
 // To the ElectionActor.
 
-/// <summary>All that one turn of the NodeActor has for the ElectionActor, in order.</summary>
+/// <summary>The messages from one turn of the NodeActor, in order.</summary>
 internal sealed record ElectionWork(ImmutableArray<object> Messages);
 
 // To the StorageActor.

@@ -125,7 +125,7 @@ internal sealed class RequestRouter(
         }
     }
 
-    /// <summary>Answers a forwarded command from this node's own state machine, which gets the same result as the leader's.</summary>
+    /// <summary>Answers a forwarded put from this node's own state machine, which gets the same result as the leader's.</summary>
     public void OnOwnWriteApplied(OwnWrite write)
     {
         if (_session.Find(write.Number) is { } request && pending.Remove(request)) request.ReplyTo.Answer(write.Result);

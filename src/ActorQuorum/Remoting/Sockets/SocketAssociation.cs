@@ -234,7 +234,7 @@ internal sealed class SocketAssociation : AssociationHandle
         }
     }
 
-    /// <summary>Linux has the same stall timeout and can be first. It reports that to either the read or the write.</summary>
+    /// <summary>Linux has the same stall timeout, which may expire first. It then fails either the read or the write.</summary>
     private bool IsStall(Exception cause) =>
         Volatile.Read(ref _isSending) && cause.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut };
 
