@@ -31,14 +31,14 @@ public sealed class HoconPropertyTests
             var read = HoconComparison.ToJson(HoconReader.ReadText(json, "x.json"));
             if (!JsonNode.DeepEquals(written, read)) throw new InvalidOperationException($"{json}\nwas read as\n{read?.ToJsonString()}");
         }
-    }).QuickCheckThrowOnFailure();
+    }).Check(FixedCases.Config);
 
     [Fact]
     public void Root_braces_and_quotes_around_keys_are_optional() => Prop.ForAll(Objects(3).ToArbitrary(), written =>
     {
         var hocon = string.Join('\n', written.Select(f => $"{Quoted(f.Key)} = {f.Value?.ToJsonString() ?? "null"}"));
         return JsonNode.DeepEquals(written, HoconComparison.ToJson(HoconReader.ReadText(hocon, "x.conf")));
-    }).QuickCheckThrowOnFailure();
+    }).Check(FixedCases.Config);
 
     [Fact]
     public void Random_bytes_are_read_or_refused_with_a_line()
@@ -49,14 +49,14 @@ public sealed class HoconPropertyTests
         {
             var path = files.Write("x.conf", b);
             return IsReadOrRefused(path, () => HoconReader.ReadFile(path));
-        }).QuickCheckThrowOnFailure();
+        }).Check(FixedCases.Config);
     }
 
     [Fact]
     public void Random_pieces_of_HOCON_are_read_or_refused_with_a_line()
     {
         var texts = Gen.Elements(Snippets).ArrayOf().Select(string.Concat);
-        var config = Config.QuickThrowOnFailure.WithMaxTest(2000);
+        var config = FixedCases.Config.WithMaxTest(2000);
         Prop.ForAll(texts.ToArbitrary(), t => IsReadOrRefused("x.conf", () => HoconReader.ReadText(t, "x.conf"))).Check(config);
     }
 

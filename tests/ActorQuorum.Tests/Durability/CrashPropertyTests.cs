@@ -20,7 +20,7 @@ public sealed class CrashPropertyTests
         Arbitrary<ulong> seeds = Gen.Choose(1, int.MaxValue).Select(seed => (ulong)seed).ToArbitrary();
 
         Prop.ForAll(work, seeds, (steps, seed) => new CrashScenario(seed).Run(steps))
-            .Check(Config.QuickThrowOnFailure.WithMaxTest(400).WithEndSize(150));
+            .Check(FixedCases.Config.WithMaxTest(400).WithEndSize(150));
     }
 
     /// <summary>Runs a log through many starts and crashes on the same disk.</summary>

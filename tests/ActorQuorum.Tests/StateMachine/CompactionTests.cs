@@ -137,7 +137,7 @@ public sealed class CompactionTests
                 Compact(once, last + 1);
                 Digest(often).ShouldNotBe(Digest(once), "the state includes the compacted revision");
             }
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(40));
+        }).Check(FixedCases.Config.WithMaxTest(40));
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class KeyIndexTests
             (40, Gen.Constant(Operation.Put)), (30, Gen.Constant(Operation.Delete)),
             (2, Gen.Constant(Operation.Freeze)), (1, Gen.Constant(Operation.Drop)));
         var script = Gen.ArrayOf(from kind in operation from key in Keys.Many select (kind, key), 2500);
-        Prop.ForAll(script.ToArbitrary(), Replay).Check(Config.QuickThrowOnFailure.WithMaxTest(10));
+        Prop.ForAll(script.ToArbitrary(), Replay).Check(FixedCases.Config.WithMaxTest(10));
     }
 
     [Theory]

@@ -167,7 +167,7 @@ public sealed class LeaseTests
                         expected.Add($"{slot.Newest.Lease} {Convert.ToHexString(slot.Key)}");
                 store.CurrentIndex.Leases.All.SelectMany(lease => lease.Keys.Select(key => $"{lease.Id} {Convert.ToHexString(key)}"))
                     .Order(StringComparer.Ordinal).ShouldBe(expected.Order(StringComparer.Ordinal));
-            }).Check(Config.QuickThrowOnFailure.WithMaxTest(200));
+            }).Check(FixedCases.Config.WithMaxTest(200));
 
     private void Grant(long id)
     {

@@ -97,7 +97,7 @@ public sealed class RefusalTests
         {
             _store.Apply(1, command);
             _store.View.Query(command);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(3000));
+        }).Check(FixedCases.Config.WithMaxTest(3000));
     }
 
     [Fact]
@@ -130,6 +130,6 @@ public sealed class RefusalTests
                 (fields.MinModRevision, fields.MaxModRevision, fields.MinCreateRevision, fields.MaxCreateRevision).ShouldBe(
                     (expected.MinModRevision, expected.MaxModRevision, expected.MinCreateRevision, expected.MaxCreateRevision));
             }
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(20_000).WithEndSize(25));
+        }).Check(FixedCases.Config.WithMaxTest(20_000).WithEndSize(25));
     }
 }

@@ -45,7 +45,7 @@ public sealed class StateSnapshotTests
             CompactAll(store);
             CompactAll(restored);
             CountStored(restored).ShouldBe(CountStored(store), "versions that were replaced before the snapshot are deleted after it, too");
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(60));
+        }).Check(FixedCases.Config.WithMaxTest(60));
         compacted.ShouldBeGreaterThan(10);
     }
 

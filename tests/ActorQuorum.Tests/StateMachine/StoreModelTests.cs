@@ -43,7 +43,7 @@ public sealed class StoreModelTests
     {
         var script = Gen.ArrayOf(
             Gen.Frequency((24, s_put), (4, s_delete), (16, Ranges.Any.Select(range => (IMessage)range)), (1, s_compact)), 300);
-        Prop.ForAll(script.ToArbitrary(), Replay).Check(Config.QuickThrowOnFailure.WithMaxTest(60));
+        Prop.ForAll(script.ToArbitrary(), Replay).Check(FixedCases.Config.WithMaxTest(60));
     }
 
     private static void Replay(IMessage[] script)

@@ -29,7 +29,7 @@ public sealed class StoreSizeTests
                 Compact(store, revision - behind);
                 store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
             }
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(40));
+        }).Check(FixedCases.Config.WithMaxTest(40));
     }
 
     [Fact]

@@ -75,7 +75,7 @@ public sealed class DiskStoreModelTests
             pair.Disk.Memory.TakenBytes.ShouldBe(0);
             pair.Disk.Values.Damaged.Count.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(5));
+        }).Check(FixedCases.Config.WithMaxTest(5));
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
     }
 

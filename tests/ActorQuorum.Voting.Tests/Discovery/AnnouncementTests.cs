@@ -17,7 +17,7 @@ public sealed class AnnouncementTests
     private const ulong Cluster = 0xC1;
     private static readonly MemberId Self = new(99);
     private static readonly IPAddress Source = IPAddress.Parse("192.0.2.7");
-    private static readonly Config Runs = Config.QuickThrowOnFailure.WithMaxTest(500);
+    private static readonly Config Runs = Config.QuickThrowOnFailure.WithMaxTest(500).WithReplay(2026, 11);
 
     [Fact]
     public void An_announcement_with_any_name_fits_one_datagram_and_can_be_read_back() =>

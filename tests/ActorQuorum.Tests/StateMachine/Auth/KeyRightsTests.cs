@@ -15,7 +15,7 @@ public sealed class KeyRightsTests
     {
         var interval = from key in Keys.Few from end in Keys.RangeEnd select new KeyInterval(key, end);
         var permissions = Gen.Choose(0, 6).SelectMany(count => Gen.ArrayOf(interval.Where(IsPermission), count));
-        Prop.ForAll(permissions.ToArbitrary(), interval.ToArbitrary(), Compare).Check(Config.QuickThrowOnFailure.WithMaxTest(5000));
+        Prop.ForAll(permissions.ToArbitrary(), interval.ToArbitrary(), Compare).Check(FixedCases.Config.WithMaxTest(5000));
     }
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class KeyRightsTests
             var order = Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right));
             new KeyRights(granted).Include(requested.ToImmutableSortedSet(order))
                 .ShouldBe(requested.All(key => granted.Any(permission => Has(permission, key))));
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(5000));
+        }).Check(FixedCases.Config.WithMaxTest(5000));
     }
 
     private static void Compare(KeyInterval[] granted, KeyInterval requested)

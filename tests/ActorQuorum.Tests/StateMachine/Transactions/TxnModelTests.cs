@@ -40,7 +40,7 @@ public sealed class TxnModelTests
                 (executed, refused, queried) =
                     (executed + (error is null ? 1 : 0), refused + (error is null ? 0 : 1), queried + (isQuery ? 1 : 0));
             }
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(60));
+        }).Check(FixedCases.Config.WithMaxTest(60));
         Math.Min(executed, Math.Min(refused, queried)).ShouldBeGreaterThan(100, "the scripts reach all outcomes");
     }
 
@@ -73,7 +73,7 @@ public sealed class TxnModelTests
                 Compact(store, view.Revision - 5);
                 Compact(unbounded, view.Revision - 5);
             }
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(20));
+        }).Check(FixedCases.Config.WithMaxTest(20));
         rolledBack.ShouldBeGreaterThan(20, "the scripts reach the limit");
 
         static string Digest(KeyValueStore store) => ContentDigest.Compute(store.View);
@@ -94,7 +94,7 @@ public sealed class TxnModelTests
             var isMessage = TxnFields.Read(message, out _) != Refusal.MalformedMessage;
             isMessage.ShouldBe(Parses(message), Convert.ToHexString(message));
             (valid, invalid) = isMessage ? (valid + 1, invalid) : (valid, invalid + 1);
-        }).Check(Config.QuickThrowOnFailure.WithMaxTest(5000));
+        }).Check(FixedCases.Config.WithMaxTest(5000));
         Math.Min(valid, invalid).ShouldBeGreaterThan(100);
 
         static byte[] Damage(byte[] message, int at, byte value)
