@@ -13,7 +13,7 @@ internal sealed class HttpApplication(EtcdApi api, RequestDelegate handle) : IHt
 {
     public HttpContext CreateContext(IFeatureCollection contextFeatures)
     {
-        contextFeatures.Set<IServiceProvidersFeature>(api);
+        contextFeatures[typeof(IServiceProvidersFeature)] = api;
         if (contextFeatures is not IHostContextContainer<HttpContext> container)
         {
             return new DefaultHttpContext(contextFeatures);

@@ -127,11 +127,12 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
             () => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
     }
 
-    public Task<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        ProposeAsync(command, cancellationToken);
+    public ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        new(ProposeAsync(command, cancellationToken));
 
-    public Task<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
-        => QueryAsync(query, consistency, cancellationToken);
+    public ValueTask<CommandResult> QueryInBatchAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        new(QueryAsync(query, consistency, cancellationToken));
 
     public virtual Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
 

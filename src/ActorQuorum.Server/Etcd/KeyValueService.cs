@@ -40,15 +40,15 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return new(WriteMetadata.Wrap(bytes, http.Request.Headers), null, isJson);
     }
 
-    public Task<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
+    public ValueTask<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
     {
         if (request.Read is { } read)
             return _batched?.QueryInBatchAsync(request.Bytes, read, cancellationToken)
-                ?? node.QueryAsync(request.Bytes, read, cancellationToken);
+                ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
 
         // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
         return _batched is null || request.IsJson
-            ? node.ProposeAsync(request.Bytes, cancellationToken)
+            ? new(node.ProposeAsync(request.Bytes, cancellationToken))
             : _batched.ProposeInBatchAsync(request.Bytes, cancellationToken);
     }
 

@@ -57,7 +57,7 @@ internal sealed class DirectCalls(
             var sending = keys.SendAsync(request, cancellationToken);
 
             // The node does not interrupt a query that is running.
-            var result = await (deadline is null || request.Read is null ? sending : sending.WaitAsync(cancellationToken));
+            var result = await (deadline is null || request.Read is null ? sending : new(sending.AsTask().WaitAsync(cancellationToken)));
             var answer = await keys.AnswerAsync(request, result, context, cancellationToken);
 
             // Kestrel would buffer and copy what is written before the start.

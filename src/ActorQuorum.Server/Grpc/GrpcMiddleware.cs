@@ -19,7 +19,7 @@ internal sealed class GrpcMiddleware(
     ServerInstruments instruments, StartupGate startup)
 {
     public const string ContentType = "application/grpc";
-    public const string StatusHeader = "grpc-status";
+    private const string StatusHeader = "grpc-status";
 
     private const string MessageHeader = "grpc-message";
 

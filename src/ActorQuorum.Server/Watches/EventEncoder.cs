@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
 
@@ -33,11 +34,12 @@ internal sealed class EventEncoder
         ? GetTable(item).TryGetValue(item.Change, out var shared) && shared.TryGetTarget(out var field) ? field : null
         : Volatile.Read(ref GetSlot(item)) is { } cached && cached.Event == item ? cached.Field : null;
 
-    /// <summary>Can read the disk.</summary>
+    /// <summary>Can read the disk. Bytes that lack a value are not shared (see <see cref="DiskReads.TryWithout"/>).</summary>
     public byte[] Encode(in WatchEvent item)
     {
         if (Find(item) is { } found) return found;
         var field = EventAnswer.Encode(item.Change, item.Previous);
+        if (DiskReads.HasMissed) return field;
         if (item.SizeBytes > MaxCachedBytes) GetTable(item).AddOrUpdate(item.Change, new(field));
         else Volatile.Write(ref GetSlot(item), new(item, field));
         return field;

@@ -42,10 +42,11 @@ internal interface IServedNode : IWatchSource
     static IServedNode? Of(IQuorumNode node) => node as IServedNode ?? node.Status?.Origin as IServedNode;
 
     /// <summary>Completes in a batch with other requests, for higher throughput. The caller's continuation must not block.</summary>
-    Task<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
+    /// <remarks>Await the result exactly once. A request that is not admitted throws at once.</remarks>
+    ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="ProposeInBatchAsync"/>
-    Task<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
+    ValueTask<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
 
     /// <summary>Collects the internal state of the node's actors, one after another, so at slightly different times.</summary>
     /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>

@@ -57,13 +57,14 @@ public sealed partial class QuorumNode
         try
         {
             // The read also waits for committed commands whose callers have given up, so those commands cannot pile up in the log.
-            using var read = _instance.Ask(RequestKind.Query, Consistency.Linearizable, default, null, cancellationToken);
-            var view = (await read.Task.ConfigureAwait(false)).View!;
-            if (await ExpensiveWork.RunOnNewThreadAsync(() => view.RefuseIfExcessive(command)).ConfigureAwait(false) is { } refusal)
-                return refusal;
+            var check = await _instance.AskAsync(new(RequestKind.Query, default, cancellationToken)
+            {
+                Read = (view, _) => new(ExpensiveWork.RunOnNewThreadAsync(
+                    () => view.RefuseIfExcessive(command) ?? new(0, null, view.Revision, default))),
+            }).ConfigureAwait(false);
+            if (!check.IsSuccess) return check;
             cancellationToken.ThrowIfCancellationRequested();
-            using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, null, cancellationToken);
-            return (await request.Task.ConfigureAwait(false)).Result!;
+            return await _instance.AskAsync(new(RequestKind.Command, command, cancellationToken)).ConfigureAwait(false);
         }
         finally
         {

@@ -79,10 +79,9 @@ public sealed partial class QuorumNode : IMembershipNode
         MembershipChange change, CancellationToken cancellationToken = default)
     {
         var command = change.Encode();
-        using var permit = Admit(command, cancellationToken);
-        using var request = _instance.Ask(RequestKind.Change, Consistency.Linearizable, command, null, cancellationToken);
-        var answer = await request.Task.ConfigureAwait(false);
-        if (!MembershipEncoding.TryDecode(answer.Result!.Payload.Span, out var membership))
+        var permit = Admit(command, cancellationToken);
+        var answer = await _instance.AskAsync(new(RequestKind.Change, command, cancellationToken), permit).ConfigureAwait(false);
+        if (!MembershipEncoding.TryDecode(answer.Payload.Span, out var membership))
             throw Refused(
                 QuorumError.OutcomeUnknown,
                 "the leader changed the members, but its answer cannot be decoded; run the same release on all nodes");

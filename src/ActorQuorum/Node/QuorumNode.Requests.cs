@@ -15,71 +15,89 @@ public sealed partial class QuorumNode
 
     private readonly AnswerBatches _batches = new();
 
-    /// <inheritdoc/>
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        ProposeAsync(command, null, cancellationToken);
+    /// <summary>Cached, because each query needs it.</summary>
+    private Func<KeyValueView, LocalCall, ValueTask<CommandResult>> ReadView => field ??= ReadAsync;
 
     /// <inheritdoc/>
-    public Task<CommandResult> QueryAsync(
+    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
+        await ProposeAsync(command, null, cancellationToken).ConfigureAwait(false);
+
+    /// <inheritdoc/>
+    public async Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-        QueryAsync(query, consistency, null, cancellationToken);
+        await QueryAsync(query, consistency, null, cancellationToken).ConfigureAwait(false);
 
-    Task<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+    ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         ProposeAsync(command, _batches, cancellationToken);
 
-    Task<CommandResult> IServedNode.QueryInBatchAsync(
+    ValueTask<CommandResult> IServedNode.QueryInBatchAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
         QueryAsync(query, consistency, _batches, cancellationToken);
 
-    private async Task<CommandResult> ProposeAsync(
-        ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
+    private ValueTask<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {
-        using var permit = Admit(command, cancellationToken);
-        if (RequestCost.NeedsEstimate(command) && _instance.Actors.View.State.View.IsExpensiveWrite(command))
-            return await ProposeExpensiveAsync(command, cancellationToken).ConfigureAwait(false);
-        using var request = _instance.Ask(RequestKind.Command, Consistency.Linearizable, command, batches, cancellationToken);
-        return (await request.Task.ConfigureAwait(false)).Result!;
+        var call = new LocalCall(RequestKind.Command, command, cancellationToken) { Batches = batches };
+        return RequestCost.NeedsEstimate(command)
+            ? EstimateAndProposeAsync(call)
+            : _instance.AskAsync(call, Admit(command, cancellationToken));
     }
 
-    private async Task<CommandResult> QueryAsync(
+    private async ValueTask<CommandResult> EstimateAndProposeAsync(LocalCall call)
+    {
+        using var permit = Admit(call.Payload, call.CancellationToken);
+        return _instance.Actors.View.State.View.IsExpensiveWrite(call.Payload)
+            ? await ProposeExpensiveAsync(call.Payload, call.CancellationToken).ConfigureAwait(false)
+            : await _instance.AskAsync(call).ConfigureAwait(false);
+    }
+
+    private ValueTask<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, AnswerBatches? batches, CancellationToken cancellationToken)
     {
-        var kind = Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query;
-        using var permit = Admit(query, cancellationToken);
-        for (var attempt = 1; ; attempt++)
+        var call = new LocalCall(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, query, cancellationToken)
         {
-            var instance = _instance;
-            KeyValueView? view = null;
-            if (kind == RequestKind.Query && consistency == Consistency.Serializable)
-            {
-                // Yield, because a program that reads in a loop would otherwise never return to its caller.
-                if (batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-                _services.Tally.RecordSerializableRead();
-                view = instance.TryRead();
-            }
+            Consistency = consistency, Batches = batches, Read = ReadView,
+        };
+        return call is { Kind: RequestKind.Query, Consistency: Consistency.Serializable }
+            ? QueryLocallyAsync(call)
+            : _instance.AskAsync(call, Admit(query, cancellationToken));
+    }
 
-            if (view is null)
-            {
-                using var request = instance.Ask(kind, consistency, query, batches, cancellationToken);
-                var answer = await request.Task.ConfigureAwait(false);
-                if ((view = answer.View) is null) return answer.Result!;
-            }
+    private async ValueTask<CommandResult> QueryLocallyAsync(LocalCall call)
+    {
+        using var permit = Admit(call.Payload, call.CancellationToken);
 
-            try
-            {
-                return view.IsExpensive(query)
-                    ? await QueryExpensiveAsync(instance.Reader, view, query, cancellationToken).ConfigureAwait(false)
-                    : await instance.Reader.QueryAsync((view, query), static read => read.view.Query(read.query), cancellationToken)
-                        .ConfigureAwait(false);
-            }
-            catch (ValueUnavailableException failure)
-            {
-                // The value may have been compacted during the read. A newer view then does not need it.
-                if (attempt < MaxQueryAttempts) continue;
-                return failure.Problem == ValueProblem.Damaged
-                    ? Refusal.ValueLost.At(view.Revision)
-                    : throw Refused(QuorumError.TimedOut, "the values were compacted while they were read; retry, or ask for fewer keys");
-            }
+        // Yield, because a program that reads in a loop would otherwise never return to its caller.
+        if (call.Batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        _services.Tally.RecordSerializableRead();
+        var instance = _instance;
+        return instance.TryRead() is { } view
+            ? await ReadAsync(view, call with { Reader = instance.Reader }).ConfigureAwait(false)
+            : await instance.AskAsync(call).ConfigureAwait(false);
+    }
+
+    private ValueTask<CommandResult> ReadAsync(KeyValueView view, LocalCall call)
+    {
+        var (reader, query) = (call.Reader!, call.Payload);
+        var reading = view.IsExpensive(query)
+            ? new(QueryExpensiveAsync(reader, view, query, call.CancellationToken))
+            : reader.RunAsync((view, query), static read => read.view.Query(read.query), call.CancellationToken);
+        return reading.IsCompletedSuccessfully ? reading : FinishReadAsync(reading, view.Revision, call);
+    }
+
+    private async ValueTask<CommandResult> FinishReadAsync(ValueTask<CommandResult> reading, long revision, LocalCall call)
+    {
+        try
+        {
+            return await reading.ConfigureAwait(false);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            // The value may have been compacted during the read. A newer view then does not need it.
+            if (call.Attempts + 1 < MaxQueryAttempts)
+                return await _instance.AskAsync(call with { Attempts = call.Attempts + 1 }).ConfigureAwait(false);
+            return failure.Problem == ValueProblem.Damaged
+                ? Refusal.ValueLost.At(revision)
+                : throw Refused(QuorumError.TimedOut, "the values were compacted while they were read; retry, or ask for fewer keys");
         }
     }
 }

@@ -85,7 +85,9 @@ internal static class StoreWatch
     }
 
     private static StoreChanges Load((List<KeyVersion> Changes, Watch Watch) revision) =>
-        new(revision.Changes[0].ModRevision, [.. revision.Changes.Select(change => ToChange(change, revision.Watch))]);
+        new(
+            revision.Changes[0].ModRevision,
+            [.. revision.Changes.TakeWhile(_ => !DiskReads.HasMissed).Select(change => ToChange(change, revision.Watch))]);
 
     private static CompactedException Compacted(Watch watch)
     {

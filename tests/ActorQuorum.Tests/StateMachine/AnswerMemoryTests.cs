@@ -94,23 +94,20 @@ public sealed class AnswerMemoryTests
     public async Task An_answer_counts_against_the_budget_until_its_caller_receives_it()
     {
         var result = _store.Apply(1, PutAndRead("a0"));
-        var first = new LocalRequest(_memory, new(), null);
-        var second = new LocalRequest(_memory, new(), null);
-        var third = new LocalRequest(_memory, new(), null);
-        first.Answer(result);
-        second.Answer(result);
+        var (pool, work) = (new LocalRequests(_memory), new Queue<IThreadPoolWorkItem>());
+        var call = new LocalCall { Batches = new(1, new ManualTime(), work.Enqueue) };
+        LocalRequest[] requests = [pool.Rent(), pool.Rent(), pool.Rent()];
+        var answers = Array.ConvertAll(requests, request => request.Open(call).AsTask());
+        foreach (var request in requests) request.Answer(result);
         _memory.TakenBytes.ShouldBe(2 * result.Payload.Length);
-        third.Answer(result);
-        (await third.Task).Result!.Error.ShouldBe(Refusal.AnswerLost.Error);
 
-        first.Dispose();
-        first.Dispose();
-        second.Dispose();
-        third.Dispose();
+        work.Dequeue().Execute();
+        (await answers[2]).Error.ShouldBe(Refusal.AnswerLost.Error);
         _memory.TakenBytes.ShouldBe(0);
 
-        var abandoned = new LocalRequest(_memory, new(), null);
-        abandoned.Fail(QuorumError.Stopped, "the caller has given up");
+        var abandoned = pool.Rent();
+        _ = abandoned.Open(call).AsTask();
+        pool.Fail(QuorumError.Stopped, "the node has stopped");
         abandoned.Answer(result);
         _memory.TakenBytes.ShouldBe(0);
     }

@@ -68,7 +68,7 @@ public sealed class ValueReaderTests
     }
 
     private async Task<string?> ReadAsync() =>
-        StoredText.ReadValue(await _reader.QueryAsync(_rig.Store.View, view => view.Query(StoredText.Get("a")), default));
+        StoredText.ReadValue(await _reader.RunAsync(_rig.Store.View, view => view.Query(StoredText.Get("a")), default));
 
     private async Task<Task<string?>> BeginDamagedReadAsync()
     {

@@ -23,6 +23,7 @@ internal sealed class NodeActor : TurnActor
     private readonly IDuty[] _duties;
     private readonly RequestRouter _router;
     private readonly List<object> _forElection = [];
+    private RequestInbox? _inbox;
 
     public NodeActor(ActorHost context, Replica node, PendingRequests pending)
         : base(context, node.Options.Limits.TurnMessages)
@@ -47,7 +48,7 @@ internal sealed class NodeActor : TurnActor
     {
         switch (message)
         {
-            case RequestInbox inbox: Accept(inbox); break;
+            case RequestInbox inbox: Accept(_inbox = inbox); break;
             case RequestCancelled(var request):
                 request.IsCancelled = true;
                 _pending.Remove(request);
@@ -77,6 +78,7 @@ internal sealed class NodeActor : TurnActor
             case Inspection inspection: inspection.AddNode(_pending); break;
             case StopNode(var stopped, var reason):
                 _router.Stop(reason);
+                while (_inbox?.Take() is { } queued) _router.Accept(queued);
                 stopped();
                 break;
             default: Unhandled(message); break;

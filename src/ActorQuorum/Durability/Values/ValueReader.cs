@@ -12,26 +12,14 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
 
     public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero);
 
-    /// <summary>Runs a read at once if its values are cached, and otherwise again on another thread. It must change nothing.</summary>
+    /// <summary>Runs a read at once if its values are cached, and otherwise again on another thread.</summary>
+    /// <remarks>The read must suit <see cref="DiskReads.TryWithout"/>.</remarks>
     /// <inheritdoc cref="RetryAsync"/>
     public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken)
-    {
-        if (store is null) return new(read(state));
-        try
-        {
-            using (DiskReads.Forbid()) return new(read(state));
-        }
-        catch (ValueUnavailableException)
-        {
-            return new(RunOnThreadAsync(state, read, cancellationToken));
-        }
-    }
-
-    /// <summary>Like <see cref="RunAsync"/>, but cheaper after a miss. The read must suit <see cref="DiskReads.TryWithout"/>.</summary>
-    /// <inheritdoc cref="RetryAsync"/>
-    public ValueTask<T> QueryAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken)
         where T : class =>
-        DiskReads.TryWithout(state, read) is { } result ? new(result) : new(RunOnThreadAsync(state, read, cancellationToken));
+        store is null ? new(read(state))
+        : DiskReads.TryWithout(state, read) is { } result ? new(result)
+        : new(RunOnThreadAsync(state, read, cancellationToken));
 
     /// <summary>Repeats a read whenever a damaged value that it needs has been healed.</summary>
     /// <exception cref="ValueUnavailableException">A value has been compacted, or no member can supply it.</exception>

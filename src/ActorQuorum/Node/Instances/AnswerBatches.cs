@@ -17,7 +17,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     // The backlog per thread above which another thread is started.
     private const int AnswersPerThread = 64;
 
-    private readonly ConcurrentQueue<(LocalRequest Request, LocalAnswer Answer)> _answers = new();
+    private readonly ConcurrentQueue<LocalRequest> _answers = new();
     private int _waiting;
     private int _threads;
 
@@ -27,9 +27,9 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     }
 
     /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
-    public void Add(LocalRequest request, in LocalAnswer answer)
+    public void Add(LocalRequest request)
     {
-        _answers.Enqueue((request, answer));
+        _answers.Enqueue(request);
         var waiting = Interlocked.Increment(ref _waiting);
         var threads = Volatile.Read(ref _threads);
         if (threads == 0 || (threads < maxThreads && waiting > threads * AnswersPerThread)) TryStart(threads);
@@ -41,7 +41,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
         while (_answers.TryDequeue(out var next))
         {
             Interlocked.Decrement(ref _waiting);
-            next.Request.Deliver(next.Answer);
+            next.Execute();
             if (time.GetElapsedTime(startedAt) < TimeSlice) continue;
             schedule(this);
             return;

@@ -1,77 +1,166 @@
+using System.Threading.Tasks.Sources;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>The answer to an in-process request: a result, a view for the caller to query on its own thread, or an error.</summary>
-internal readonly record struct LocalAnswer(CommandResult? Result, KeyValueView? View, QuorumException? Error);
-
-/// <summary>A request from a caller in this process. The caller disposes the request after receiving the answer.</summary>
-/// <param name="memory">The budget that a large answer is charged to until the request is disposed.</param>
-/// <param name="open">The open requests of the node.</param>
-/// <param name="batches">Delivers the answer as part of a batch. Null if the caller's continuation might block.</param>
-internal sealed class LocalRequest(MemoryBudget memory, LocalRequests open, AnswerBatches? batches)
-    : TaskCompletionSource<LocalAnswer>(batches is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None),
-        IReplyTo, IDisposable
+/// <summary>A request from a caller in this process.</summary>
+internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte> Payload, CancellationToken CancellationToken)
 {
+    public Consistency Consistency { get; init; } = Consistency.Linearizable;
+
+    /// <summary>Delivers the answer as part of a batch. Null if the caller's continuation might block.</summary>
+    public AnswerBatches? Batches { get; init; }
+
+    /// <summary>Answers a query from the state that the actors have chosen. It never runs on an actor's thread.</summary>
+    public Func<KeyValueView, LocalCall, ValueTask<CommandResult>>? Read { get; init; }
+
+    /// <summary>Reads the values of the node instance that supplies the state.</summary>
+    public ValueReader? Reader { get; init; }
+
+    /// <summary>How often this query has already read a state.</summary>
+    public int Attempts { get; init; }
+}
+
+/// <summary>
+/// Tracks a call from its admission until the caller takes the result. The caller must await it exactly once. That returns its permit and
+/// the memory of a large answer. The first of three events ends the call: the NodeActor's answer, a cancellation, or the end of the node.
+/// The object is reused only after the NodeActor has answered, so no late answer can reach the next caller.
+/// </summary>
+internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IReplyTo, IThreadPoolWorkItem, IValueTaskSource<CommandResult>
+{
+    private ManualResetValueTaskSourceCore<CommandResult> _completion;
+    private State _state;
+    private LocalCall _call;
+    private Admission.Permit? _permit;
     private (RaftActors Actors, Request Request) _sent;
     private CancellationTokenRegistration _cancellation;
     private int _takenBytes;
 
-    public LinkedListNode<LocalRequest>? ListNode { get; set; }
+    /// <summary>A result, a view or an exception.</summary>
+    private object? _answer;
 
-    public void Send(Request request, RaftActors actors, CancellationToken cancellationToken)
+    private enum State
     {
-        _sent = (actors, request);
-        actors.Submit(request);
-        _cancellation = cancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
+        Unused,
+        Open,
+        Answered,
+        Abandoned,
+    }
+
+    public ValueTask<CommandResult> Open(in LocalCall call, Admission.Permit? permit = null)
+    {
+        (_call, _permit) = (call, permit);
+        Interlocked.Exchange(ref _state, State.Open);
+        return new(this, _completion.Version);
+    }
+
+    public void Send(RaftActors actors, TimeSpan timeout)
+    {
+        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this));
+        actors.Submit(_sent.Request, isFromServer: _call.Batches is not null);
+        _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
     }
 
     public void Answer(CommandResult result)
     {
+        if (!TryEnd(State.Answered)) return;
         if (result.Payload.Length > MemoryBudget.SmallBytes)
         {
             if (memory.TryTake(result.Payload.Length)) _takenBytes = result.Payload.Length;
             else result = Refusal.AnswerLost.At(result.Revision);
         }
 
-        Complete(new(result, null, null));
+        Schedule(result);
     }
 
-    public void AnswerFrom(KeyValueView view) => Complete(new(null, view, null));
-
-    public void Fail(QuorumError error, string message) => Complete(new(null, null, new(error, message)));
-
-    /// <summary>Completes the task. The caller's continuation runs inline only if the request is batched.</summary>
-    public void Deliver(in LocalAnswer answer)
+    public void AnswerFrom(KeyValueView view)
     {
-        var isDelivered = answer.Error is { } error ? TrySetException(error) : TrySetResult(answer);
-        if (!isDelivered) ReturnMemory();
+        if (TryEnd(State.Answered)) Schedule(view);
     }
 
-    public void Dispose()
+    public void Fail(QuorumError error, string message)
     {
-        _cancellation.Dispose();
-        open.Remove(this);
-        ReturnMemory();
+        if (TryEnd(State.Answered)) Schedule(new QuorumException(error, message));
     }
 
-    private void Complete(in LocalAnswer answer)
+    /// <summary>Fails an open call without the NodeActor. Any thread can do this at any time.</summary>
+    public void Abandon(QuorumError error, string message)
     {
-        if (batches is null) Deliver(answer);
-        else batches.Add(this, answer);
+        if (TryEnd(State.Abandoned)) Schedule(new QuorumException(error, message));
     }
+
+    /// <summary>Delivers the answer, and runs the caller's continuation.</summary>
+    public void Execute()
+    {
+        if (_answer is CommandResult result) _completion.SetResult(result);
+        else if (_answer is KeyValueView view) _ = ReadAsync(view);
+        else _completion.SetException((Exception)_answer!);
+    }
+
+    ValueTaskSourceStatus IValueTaskSource<CommandResult>.GetStatus(short token) => _completion.GetStatus(token);
+
+    void IValueTaskSource<CommandResult>.OnCompleted(
+        Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
+        _completion.OnCompleted(continuation, state, token, flags);
+
+    CommandResult IValueTaskSource<CommandResult>.GetResult(short token)
+    {
+        if (_completion.GetStatus(token) == ValueTaskSourceStatus.Pending) throw new InvalidOperationException("The call has not ended.");
+        try
+        {
+            return _completion.GetResult(token);
+        }
+        finally
+        {
+            Release();
+        }
+    }
+
+    private bool TryEnd(State end) => Interlocked.CompareExchange(ref _state, end, State.Open) == State.Open;
 
     private void Cancel(CancellationToken cancellationToken)
     {
+        if (!TryEnd(State.Abandoned)) return;
         _sent.Actors.Cancel(_sent.Request);
-        TrySetCanceled(cancellationToken);
+        Schedule(new TaskCanceledException("A task was canceled.", null, cancellationToken));
     }
 
-    private void ReturnMemory()
+    private void Schedule(object answer)
     {
-        if (_takenBytes > 0) memory.Return(Interlocked.Exchange(ref _takenBytes, 0));
+        _answer = answer;
+        if (_call.Batches is { } batches) batches.Add(this);
+        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
+    }
+
+    private async Task ReadAsync(KeyValueView view)
+    {
+        try
+        {
+            _answer = await _call.Read!(view, _call).ConfigureAwait(false);
+        }
+#pragma warning disable CA1031 // The caller gets the exception.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            _answer = failure;
+        }
+
+        Execute();
+    }
+
+    private void Release()
+    {
+        // This waits for a cancellation that is running, which could otherwise end the next call.
+        _cancellation.Dispose();
+        _permit?.Dispose();
+        if (_takenBytes > 0) memory.Return(_takenBytes);
+        (_call, _sent, _cancellation, _takenBytes, _answer) = (default, default, default, 0, null);
+        _completion.Reset();
+        pool.Return(this, isReusable: _state == State.Answered);
     }
 }

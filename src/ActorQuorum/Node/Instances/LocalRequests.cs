@@ -1,29 +1,38 @@
+using ActorQuorum.Platform;
+
 namespace ActorQuorum.Node.Instances;
 
-/// <summary>Tracks open in-process requests, so that they can be failed when the actors have stopped without answering.</summary>
-internal sealed class LocalRequests
+/// <summary>The pool of a node's requests. It also knows those in use, to fail them when the actors stop without answering.</summary>
+internal sealed class LocalRequests(MemoryBudget memory)
 {
+    public const int MaxUnused = 1024;
+
     private readonly Lock _gate = new();
-    private readonly LinkedList<LocalRequest> _open = [];
+    private readonly HashSet<LocalRequest> _all = [];
+    private readonly Stack<LocalRequest> _unused = [];
 
-    public void Add(LocalRequest request)
-    {
-        lock (_gate) request.ListNode = _open.AddLast(request);
-    }
-
-    public void Remove(LocalRequest request)
+    public LocalRequest Rent()
     {
         lock (_gate)
         {
-            if (request.ListNode is { } node) _open.Remove(node);
-            request.ListNode = null;
+            if (!_unused.TryPop(out var request)) _all.Add(request = new(this, memory));
+            return request;
+        }
+    }
+
+    public void Return(LocalRequest request, bool isReusable)
+    {
+        lock (_gate)
+        {
+            if (isReusable && _unused.Count < MaxUnused) _unused.Push(request);
+            else _all.Remove(request);
         }
     }
 
     public void Fail(QuorumError error, string message)
     {
-        LocalRequest[] open;
-        lock (_gate) open = [.. _open];
-        foreach (var request in open) request.Fail(error, message);
+        LocalRequest[] all;
+        lock (_gate) all = [.. _all];
+        foreach (var request in all) request.Abandon(error, message);
     }
 }

@@ -15,6 +15,7 @@ namespace ActorQuorum.Node.Instances;
 internal sealed class RaftActors
 {
     private readonly RequestInbox _inbox = new();
+    private readonly InboxDelay _delay;
     private readonly ITimer _timer;
 
     public RaftActors(ActorHost context, Replica node)
@@ -24,6 +25,7 @@ internal sealed class RaftActors
         Core = new(node.ToRaftOptions(), node.Storage.Durable, context.Now);
         node.View.Core = CoreStatus.From(Core);
         Pending = new(node);
+        _delay = new(() => context.Node.Tell(_inbox), TimeProvider.System, () => ThreadPool.PendingWorkItemCount > 0);
         context.Node = context.Start("node", () => new NodeActor(context, node, Pending));
         context.Storage = context.Start("storage", () => new StorageActor(context, node));
         context.Upkeep = context.Start("snapshots", () => new UpkeepActor(context, node));
@@ -49,9 +51,11 @@ internal sealed class RaftActors
 
     public int QueuedRequests => _inbox.Count;
 
-    public void Submit(Request request)
+    public void Submit(Request request, bool isFromServer = false)
     {
-        if (_inbox.Add(request)) Context.Node.Tell(_inbox);
+        if (!_inbox.Add(request)) return;
+        if (isFromServer) _delay.Begin();
+        else Context.Node.Tell(_inbox);
     }
 
     public void Cancel(Request request) => Context.Node.Tell(new RequestCancelled(request));

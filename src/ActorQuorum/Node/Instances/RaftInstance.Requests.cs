@@ -1,6 +1,5 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
@@ -13,25 +12,24 @@ internal sealed partial class RaftInstance
     private static readonly TimeSpan s_inspectionTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_handOverPeriod = TimeSpan.FromMilliseconds(100);
 
-    private readonly LocalRequests _open = new();
+    private readonly LocalRequests _open;
 
-    /// <summary>Sends a request to the actors. The caller must wait for the answer, and then dispose the request.</summary>
-    /// <exception cref="QuorumException">The node has stopped.</exception>
-    public LocalRequest Ask(
-        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, AnswerBatches? batches,
-        CancellationToken cancellationToken)
+    /// <summary>Sends a call to the actors. Await the result exactly once, which also returns the permit.</summary>
+    public ValueTask<CommandResult> AskAsync(in LocalCall call, Admission.Permit? permit = null)
     {
-        var local = new LocalRequest(_services.Memory, _open, batches);
-        _open.Add(local);
         try
         {
-            ThrowIfStopped();
-            local.Send(new(kind, consistency, payload, _services.Options.Limits.RequestTimeout, local), Actors, cancellationToken);
-            return local;
+            var request = _open.Rent();
+            var answer = request.Open(call with { Reader = Reader }, permit);
+
+            // The request is open before this check, so a stop cannot miss it.
+            if (HasEnded && Refusal("the node has stopped") is var refusal) request.Abandon(refusal.Error, refusal.Message);
+            else request.Send(Actors, _services.Options.Limits.RequestTimeout);
+            return answer;
         }
         catch
         {
-            local.Dispose();
+            permit?.Dispose();
             throw;
         }
     }

@@ -36,6 +36,7 @@ internal sealed partial class RaftInstance
         LastingServices services, RealEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
         StartupAuthGuard auth)
     {
+        _open = new(services.Memory);
         _auth = auth;
         _services = services;
         _environment = environment;

@@ -7,6 +7,16 @@ namespace ActorQuorum.Tests.Actors.Routing;
 public sealed class RequestInboxTests
 {
     [Fact]
+    public void A_request_that_is_still_queued_at_a_stop_is_known_to_have_had_no_effect()
+    {
+        var (node, inbox, reply) = (new NodeRig(), new RequestInbox(), new RecordedReply());
+        node.Tell(inbox);
+        inbox.Add(new(RequestKind.Command, Consistency.Linearizable, NodeRig.Put(10), TimeSpan.FromSeconds(7), reply));
+        node.Tell(new StopNode(() => { }, ShutdownReason.Stop));
+        reply.Answers.ShouldBe(["Stopped"]);
+    }
+
+    [Fact]
     public void Requests_reach_the_core_in_order_and_in_turns_unless_they_were_cancelled()
     {
         var (node, inbox) = (new NodeRig(), new RequestInbox());

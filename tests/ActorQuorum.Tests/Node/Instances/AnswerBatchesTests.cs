@@ -35,15 +35,15 @@ public sealed class AnswerBatchesTests
         var batches = new AnswerBatches(maxThreads, _time, _pool.Enqueue);
         for (var i = 0; i < count; i++)
         {
-            var request = new LocalRequest(MemoryBudget.Unlimited, new(), batches);
-            request.Task.ContinueWith(
+            var request = new LocalRequests(MemoryBudget.Unlimited).Rent();
+            request.Open(new() { Batches = batches }).AsTask().ContinueWith(
                 _ =>
                 {
                     _delivered++;
                     _time.Advance(cost);
                 },
                 default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
-            batches.Add(request, default);
+            request.Answer(new(0, null, 1, default));
         }
     }
 }

@@ -1,0 +1,48 @@
+using ActorQuorum.Node.Instances;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Tests.Node.Instances;
+
+public sealed class LocalRequestTests
+{
+    private static readonly CommandResult s_result = new(0, null, 1, default);
+
+    private readonly LocalRequests _pool = new(MemoryBudget.Unlimited);
+
+    [Fact]
+    public async Task A_late_answer_to_an_abandoned_call_never_reaches_the_next_caller()
+    {
+        var abandoned = _pool.Rent();
+        var first = abandoned.Open(default).AsTask();
+        _pool.Fail(QuorumError.Stopped, "the node has stopped");
+        await Should.ThrowAsync<QuorumException>(first);
+
+        var next = _pool.Rent();
+        var second = next.Open(default).AsTask();
+        abandoned.Answer(s_result with { Revision = 2 });
+        next.Answer(s_result);
+        (await second).ShouldBe(s_result);
+    }
+
+    [Fact]
+    public async Task A_query_keeps_its_permit_until_its_read_has_ended()
+    {
+        var (admission, request, read) = (new Admission(1, 1), _pool.Rent(), new TaskCompletionSource<CommandResult>());
+        var answer = request.Open(new() { Read = (_, _) => new(read.Task) }, admission.TryEnter(1, out _)).AsTask();
+        request.AnswerFrom(new KeyValueStore().View);
+        admission.IsIdle.ShouldBeFalse();
+        read.SetException(new IOException());
+        await Should.ThrowAsync<IOException>(answer);
+        admission.IsIdle.ShouldBeTrue();
+    }
+
+    [Fact]
+    public void After_a_burst_the_pool_keeps_a_limited_number_of_requests()
+    {
+        LocalRequest[] Rent() => [.. Enumerable.Range(0, 2 * LocalRequests.MaxUnused).Select(_ => _pool.Rent())];
+        var burst = Rent();
+        foreach (var request in burst) _pool.Return(request, isReusable: true);
+        Rent().Intersect(burst).Count().ShouldBe(LocalRequests.MaxUnused);
+    }
+}
