@@ -22,9 +22,12 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
                 + "member with { IsVoter = member.IsVoter || member.IsLearner }).GetQuorumIndex(id =>"))
             with { Nodes = 3, Changes = true },
         new("read served before an entry of the leader's term is committed",
-            new Edit(Reads, "if (_log.TermAt(CommitIndex) != Term) return;", "")),
+            new Edit(Reads, "if (!HasCommittedInTerm) return;", "")),
+        new Mutant("one follower confirms its read among five voters",
+            new Edit(Reads, "_memberships.Latest.IsQuorum(id => id == Self || id == witness.Member)", "true"))
+            with { Nodes = 5 },
         new Mutant("read confirmed by an older round",
-            new Edit(Reads, "BroadcastHeartbeat(); _readRound = _round;", "_readRound = _round; BroadcastHeartbeat();"))
+            new Edit(Reads, "SendReadRound(); _readRound = _round;", "_readRound = _round; SendReadRound();"))
             with { Faults = ["Partition", "Pause", "Delay"] },
         new("forwarded read served without a confirmation",
             new Edit(Requests,

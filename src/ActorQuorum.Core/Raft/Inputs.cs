@@ -28,7 +28,12 @@ internal sealed record Read(long RequestId) : RaftInput
 {
     /// <summary>Whether the read can wait for the next regular heartbeat instead of triggering an extra round.</summary>
     public bool CanWait { get; init; }
+
+    public ReadWitness? Witness { get; init; }
 }
+
+/// <summary>The follower that has forwarded a read, and the term that it had after the read began.</summary>
+internal readonly record struct ReadWitness(MemberId Member, ulong Incarnation, long Term);
 
 /// <summary>A <see cref="PersistRequest"/> and all earlier ones are durable.</summary>
 internal sealed record Persisted(long LastIndex, long Generation, long Sequence) : RaftInput;

@@ -75,6 +75,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public long ConfirmedRound { get; private set; }
 
+    /// <summary>Whether the follower was part of the quorum that confirmed the last round of reads.</summary>
+    public bool HasConfirmedLastReads { get; set; }
+
     public TimeSpan LastHeard { get; set; } = now;
 
     /// <summary>The follower's last answer to a heartbeat; null before the first.</summary>

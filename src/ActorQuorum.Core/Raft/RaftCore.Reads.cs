@@ -10,11 +10,12 @@ internal sealed partial class RaftCore
     private long _readRound;
     private long _readIndex;
     private TimeSpan _readRoundAt;
+    private TimeSpan _nextFullReadRound;
     private bool _isReadUrgent;
 
     /// <summary>
-    /// Queues a read for the next heartbeat round. A read that can wait triggers a round only if no read round has started within the
-    /// last heartbeat interval.
+    /// Queues a read for the next heartbeat round, unless its witness confirms it. A read that can wait triggers a round only if no read
+    /// round has started within the last heartbeat interval.
     /// </summary>
     private void OnRead(Read read)
     {
@@ -24,9 +25,23 @@ internal sealed partial class RaftCore
             return;
         }
 
+        if (read.Witness is { } witness && HasCommittedInTerm && IsQuorumWith(witness))
+        {
+            _effects.Reads.Add(new(CommitIndex, [read.RequestId]));
+            return;
+        }
+
         _waitingReads.Add(read.RequestId);
         _isReadUrgent |= !read.CanWait || _now - _readRoundAt >= _options.Heartbeat;
     }
+
+    /// <summary>
+    /// Dissertation §6.4 needs a quorum that was still in this term after the read began. The follower that forwards a read proves this
+    /// for itself, just as its reply to a heartbeat would. With three voters, the read therefore needs no round.
+    /// </summary>
+    private bool IsQuorumWith(ReadWitness witness) =>
+        witness.Term == Term && FindProgress(witness.Member) is { } follower && follower.Incarnation == witness.Incarnation
+        && CountsForQuorum(follower) && _memberships.Latest.IsQuorum(id => id == Self || id == witness.Member);
 
     /// <summary>
     /// Raft §8: a leader knows the commit index only after it has committed an entry in its own term. It must also confirm its
@@ -35,13 +50,41 @@ internal sealed partial class RaftCore
     private void BeginReadRound()
     {
         if (Role != Role.Leader || !_isReadUrgent || !_roundReads.IsEmpty) return;
-        if (_log.TermAt(CommitIndex) != Term) return;
+        if (!HasCommittedInTerm) return;
         _roundReads = [.. _waitingReads];
         _waitingReads.Clear();
         (_readIndex, _readRoundAt, _isReadUrgent) = (CommitIndex, _now, false);
-        BroadcastHeartbeat();
+        SendReadRound();
         _readRound = _round;
         ConfirmReads();
+    }
+
+    /// <summary>
+    /// A quorum is enough, so most rounds go only to the followers that confirmed the last one. Once in each heartbeat interval, a round
+    /// goes to all, which finds the fastest again. If a chosen follower is silent, the next regular heartbeat confirms the reads.
+    /// </summary>
+    private void SendReadRound()
+    {
+        if (_now >= _nextFullReadRound || _now >= _heartbeatDeadline || !_memberships.Latest.IsQuorum(ConfirmsReads))
+        {
+            _nextFullReadRound = _now + _options.Heartbeat;
+            BroadcastHeartbeat();
+            return;
+        }
+
+        _round++;
+        foreach (var follower in _followers)
+            if (follower.HasConfirmedLastReads)
+                SendHeartbeat(follower, _round);
+    }
+
+    private bool ConfirmsReads(MemberId id) =>
+        id == Self || (FindProgress(id) is { HasConfirmedLastReads: true } follower && CountsForQuorum(follower));
+
+    private void AskOthersToConfirmReads(Progress lost)
+    {
+        if (lost.HasConfirmedLastReads && !_roundReads.IsEmpty) BroadcastHeartbeat();
+        lost.HasConfirmedLastReads = false;
     }
 
     private void ConfirmReads()
@@ -49,6 +92,7 @@ internal sealed partial class RaftCore
         if (_roundReads.IsEmpty || ConfirmedRound() < _readRound) return;
         _effects.Reads.Add(new(_readIndex, _roundReads));
         _roundReads = [];
+        foreach (var follower in _followers) follower.HasConfirmedLastReads = follower.ConfirmedRound >= _readRound;
     }
 
     /// <summary>Returns the latest heartbeat round that a quorum has acknowledged. Earlier rounds are implicitly confirmed.</summary>

@@ -220,6 +220,7 @@ internal sealed partial class RaftCore
     private void OnUnreachable(Unreachable unreachable)
     {
         if (Role != Role.Leader || FindProgress(unreachable.Peer) is not { } follower) return;
+        AskOthersToConfirmReads(follower);
         if (follower.IsSnapshotting)
         {
             // If the transfer is still in progress, the snapshot sender reports the failure.

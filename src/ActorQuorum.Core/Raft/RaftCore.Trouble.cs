@@ -17,6 +17,10 @@ internal sealed partial class RaftCore
 
     private bool _hasLostEntries;
     private TimeSpan? _outdatedSince;
+    private long _checkedTerm;
+
+    /// <summary>Whether this member can be a <see cref="ReadWitness"/>. An old copy of a data directory may have an old term.</summary>
+    public bool CanWitness => _checkedTerm == Term && CanVote && Trouble == MemberTrouble.None;
 
     public MemberTrouble Trouble =>
         _hasLostEntries ? MemberTrouble.LostEntries
@@ -47,6 +51,7 @@ internal sealed partial class RaftCore
         var hasEntry = heartbeat.CommitTerm == 0
             ? heartbeat.CommitIndex <= _log.LastIndex
             : _log.Matches(heartbeat.CommitIndex, heartbeat.CommitTerm);
+        _checkedTerm = Term;
         KnownIncarnation = heartbeat.KnownIncarnation;
         _hasLostEntries |= CanVote && !hasEntry && !IsIgnoredByLeader;
         _outdatedSince = !_hasLostEntries && !IsIgnoredByLeader ? null : hadLeader ? _outdatedSince ?? _now : _now;

@@ -1,3 +1,5 @@
+using System.Buffers.Binary;
+
 namespace ActorQuorum.Platform;
 
 /// <summary>
@@ -73,6 +75,12 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     }
 
     public long Number() => unchecked((long)Varint());
+
+    public ulong Fixed64()
+    {
+        Advance(sizeof(ulong));
+        return IsDamaged ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(_bytes[(_position - sizeof(ulong))..]);
+    }
 
     public bool Bool() => Varint() != 0;
 

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Numerics;
 
 namespace ActorQuorum.Platform;
@@ -27,6 +28,14 @@ internal ref struct WireWriter(Span<byte> buffer)
     }
 
     public void Number(int field, long value) => Number(field, unchecked((ulong)value));
+
+    public void Fixed64(int field, ulong value)
+    {
+        if (value == 0) return;
+        _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Fixed64);
+        BinaryPrimitives.WriteUInt64LittleEndian(_buffer[Position..], value);
+        Position += sizeof(ulong);
+    }
 
     public void Bytes(int field, ReadOnlySpan<byte> value)
     {

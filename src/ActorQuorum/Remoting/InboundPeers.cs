@@ -6,6 +6,10 @@ namespace ActorQuorum.Remoting;
 /// <summary>The entry point for messages from other nodes. Refuses all messages unless it is open.</summary>
 internal sealed class InboundPeers : IExtension
 {
+    /// <summary>The headers that were decoded last. Each member repeats the same two.</summary>
+    private readonly KnownHeader?[] _headers = new KnownHeader[16];
+
+    private uint _nextHeader;
     private volatile RemotePeers? _peers;
     private long _refused;
 
@@ -19,14 +23,14 @@ internal sealed class InboundPeers : IExtension
 
     /// <summary>Decodes and checks a message.</summary>
     /// <returns>The message for the receiving actor, or <see cref="RefusedMessage"/> if a check failed.</returns>
-    public object Receive(string kind, ReadOnlySpan<byte> bytes)
+    public object Receive(string kind, ReadOnlyMemory<byte> bytes)
     {
         if (_peers is { } peers)
         {
             MessageHeader header = default;
             try
             {
-                header = MessageEncoding.DecodeHeader(bytes, out var body);
+                header = DecodeHeader(bytes, out var body);
                 if (peers.Accept(header))
                 {
                     peers.GetTraffic(header.From)?.RecordReceived(bytes.Length);
@@ -44,6 +48,23 @@ internal sealed class InboundPeers : IExtension
         Interlocked.Increment(ref _refused);
         return RefusedMessage.Instance;
     }
+
+    private MessageHeader DecodeHeader(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> body)
+    {
+        foreach (var known in _headers)
+        {
+            if (known is null || !bytes.Span.StartsWith(known.Bytes)) continue;
+            body = bytes[known.Bytes.Length..];
+            return known.Header;
+        }
+
+        var header = MessageEncoding.DecodeHeader(bytes, out body);
+        Volatile.Write(ref _headers[_nextHeader++ % _headers.Length], new(bytes[..^body.Length].ToArray(), header));
+        return header;
+    }
+
+    /// <summary>The bytes begin with their length, so they cannot be the start of another header.</summary>
+    private sealed record KnownHeader(byte[] Bytes, MessageHeader Header);
 
     private sealed class Provider : ExtensionIdProvider<InboundPeers>
     {

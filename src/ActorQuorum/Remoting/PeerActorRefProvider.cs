@@ -1,3 +1,4 @@
+using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
@@ -11,12 +12,20 @@ namespace ActorQuorum.Remoting;
 internal sealed class PeerActorRefProvider(string systemName, Settings settings, EventStream eventStream)
     : RemoteActorRefProvider(systemName, settings, eventStream), IRemoteActorRefProvider
 {
+    private const int MaxKnownPaths = 32;
+
+    /// <summary>The receiving actors, by the paths that peers use. They live as long as the system.</summary>
+    private volatile Dictionary<string, IInternalActorRef> _receivers = [];
+
     // Akka.Remote calls this only for received messages.
     IInternalActorRef IRemoteActorRefProvider.ResolveActorRefWithLocalAddress(string path, Address localAddress)
     {
-        var actor = ResolveActorRefWithLocalAddress(path, localAddress);
-        return actor is RemoteActorRef && PeerRouting.IsReceiver(actor.Path)
-            ? (IInternalActorRef)ResolveActorRef(new RootActorPath(localAddress) / actor.Path.Elements)
-            : actor;
+        if (_receivers.TryGetValue(path, out var actor)) return actor;
+        actor = ResolveActorRefWithLocalAddress(path, localAddress);
+        if (!PeerRouting.IsReceiver(actor.Path)) return actor;
+        if (actor is RemoteActorRef) actor = (IInternalActorRef)ResolveActorRef(new RootActorPath(localAddress) / actor.Path.Elements);
+        if (actor is ActorRefWithCell && _receivers.Count < MaxKnownPaths && path.Length <= MessageEncoding.HeaderLimitBytes)
+            _receivers = new(_receivers) { [path] = actor };
+        return actor;
     }
 }

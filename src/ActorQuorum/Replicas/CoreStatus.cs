@@ -9,11 +9,13 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
 
     public MemberTrouble Trouble { get; init; }
 
+    public bool CanWitness { get; init; }
+
     public long LastTerm { get; init; }
 
     public static CoreStatus From(RaftCore core) =>
         new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.CanVote)
         {
-            Trouble = core.Trouble, LastTerm = core.Log.LastTerm,
+            Trouble = core.Trouble, LastTerm = core.Log.LastTerm, CanWitness = core.CanWitness,
         };
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 
@@ -9,6 +10,9 @@ namespace ActorQuorum.Requests;
 /// </summary>
 internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forward forward) : IReplyTo
 {
+    public ReadWitness? Witness =>
+        forward is { Kind: RequestKind.Query, Term: > 0 } ? new(follower, forward.Incarnation, forward.Term) : null;
+
     public void Answer(CommandResult result) => Answer(result, index: 0, isFromEntry: false);
 
     /// <summary>Sends the result of an entry. The follower passes it on once it has applied that entry too.</summary>

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Requests;
@@ -95,6 +96,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>The leader that got the latest attempt.</summary>
     public MemberId SentTo { get; set; }
 
-    public Forward ToForward(TimeSpan now) =>
-        new(Id, Kind, Kind == RequestKind.Query ? default : Outgoing, Deadline - now) { AnswersItself = AnswersItself };
+    /// <summary>The status must be read after the request has arrived. The core publishes a term before it votes in that term.</summary>
+    public Forward ToForward(TimeSpan now, CoreStatus core, ulong incarnation) =>
+        Kind != RequestKind.Query ? new(Id, Kind, Outgoing, Deadline - now) { AnswersItself = AnswersItself }
+        : !core.CanWitness ? new(Id, Kind, default, Deadline - now)
+        : new(Id, Kind, default, Deadline - now) { Term = core.Term, Incarnation = incarnation };
 }

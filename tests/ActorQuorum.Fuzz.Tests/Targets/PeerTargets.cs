@@ -39,7 +39,7 @@ internal static class PeerTargets
     {
         if (bytes.Length == 0) return;
         var kind = s_kinds[bytes[0] % s_kinds.Length].Kind;
-        var header = MessageEncoding.DecodeHeader(bytes.AsSpan(1), out var body);
+        var header = MessageEncoding.DecodeHeader(bytes.AsMemory(1), out var body);
         PeerGate.Validate(s_self, header, isKnown: false);
         var message = MessageEncoding.Decode(kind, header, body);
 

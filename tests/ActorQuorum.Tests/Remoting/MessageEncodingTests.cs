@@ -17,10 +17,10 @@ namespace ActorQuorum.Tests.Remoting;
 [Trait("Row", "RN-8")]
 public class MessageEncodingTests
 {
-    private static readonly Config Runs = Config.QuickThrowOnFailure.WithMaxTest(1000);
+    private static readonly Config Runs = FixedCases.Config.WithMaxTest(1000);
 
     private static readonly string[] Kinds =
-        ["AE", "AR", "HB", "HR", "RV", "VR", "TN", "IN", "FW", "FR", "PW", "PT", "SO", "SC", "SP", "BA", "HI"];
+        ["AE", "AR", "HB", "HR", "RV", "VR", "TN", "IN", "FW", "FR", "RB", "PW", "PT", "SO", "SC", "SP", "BA", "HI"];
 
     private static Gen<PeerMessage> Every => Gen.OneOf(Any, BallotGenerators.Any.Select(ballot => (PeerMessage)ballot));
 
@@ -31,7 +31,8 @@ public class MessageEncodingTests
     [Fact]
     public void The_generators_produce_every_kind_of_message()
     {
-        var generated = Every.Sample(4000).Select(GetKind).ToHashSet();
+        HashSet<Type> generated = [];
+        Check.One(Runs.WithMaxTest(4000), Prop.ForAll(Every.ToArbitrary(), message => { generated.Add(GetKind(message)); }));
         var kinds = new[] { typeof(PeerMessage), typeof(RaftMessage), typeof(VotingMessage) }
             .SelectMany(root => root.Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsSubclassOf(root)))
             .Where(type => type != typeof(Consensus) && type != typeof(Ballot));
@@ -77,6 +78,19 @@ public class MessageEncodingTests
 
         static string Encode(PeerMessage message) =>
             $"{MessageEncoding.GetManifest(message)} {Convert.ToHexString(MessageEncoding.Encode([], message))}";
+    }
+
+    [Fact]
+    public void Entries_and_requests_have_the_bytes_of_the_generated_classes_and_tolerate_unknown_fields()
+    {
+        var messages = Any.Where(message => message is Consensus(AppendEntries) or Forward or RequestBatch);
+        Check.One(Runs.WithMaxTest(200), Prop.ForAll(messages.ToArbitrary(), message =>
+        {
+            var (kind, bytes) = (MessageEncoding.GetManifest(message), MessageEncoding.Encode([], message));
+            MessageParser parser = kind == "AE" ? Wire.AppendEntries.Parser : kind == "FW" ? Wire.Forward.Parser : Wire.RequestBatch.Parser;
+            parser.WithDiscardUnknownFields(true).ParseFrom(bytes).ToByteArray().AsSpan().SequenceEqual(bytes).ShouldBeTrue();
+            MessageText.Format(Decode(kind, [15 << 3, 1, .. bytes, 14 << 3 | 2, 1, 0])).ShouldBe(MessageText.Format(message));
+        }));
     }
 
     [Fact]
@@ -208,7 +222,7 @@ public class MessageEncodingTests
     }
 
     [Fact]
-    public void A_payload_does_not_share_memory_with_the_received_bytes()
+    public void A_forwarded_payload_does_not_share_memory_with_the_received_bytes()
     {
         var bytes = MessageEncoding.Encode([], new Forward(1, RequestKind.Command, new byte[] { 1, 2, 3 }, TimeSpan.Zero));
         var read = (Forward)Decode("FW", bytes);

@@ -121,7 +121,8 @@ internal static class MessageGenerators
         from id in Number from kind in Gen.Elements(Enum.GetValues<RequestKind>()) from payload in Payload
         from timeout in Gen.OneOf(
             Gen.Constant(0L), Gen.Choose(0, int.MaxValue).Select(n => (long)n), Gen.Constant(MessageEncoding.TimeoutLimit.Ticks))
-        select new Forward(id, kind, payload, new TimeSpan(timeout));
+        from term in Number from incarnation in Founding from isOwn in Gen.Elements(false, true)
+        select new Forward(id, kind, payload, new TimeSpan(timeout)) { Term = term, Incarnation = incarnation, AnswersItself = isOwn };
 
     private static Gen<ForwardReply> Replies => Gen.OneOf(
         from id in Number from code in Gen.OneOf(Gen.Choose(-3, 20), Gen.Choose(int.MinValue, int.MaxValue))

@@ -14,6 +14,6 @@ public sealed class PriorityEncodingTests
         MessageEncoding.DecodeHeader(bytes, out var body);
 
         // Field 2 is the term, and field 4 is the round.
-        Convert.ToHexString(body).ShouldBe("10032004");
+        Convert.ToHexString(body.Span).ShouldBe("10032004");
     }
 }

@@ -72,6 +72,8 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     {
         var effects = core.EndTurn();
         var before = node.View.Core;
+
+        // Publish before anything is sent. A forwarded read must never state an older term than a vote that has left.
         var status = Publish(effects);
         _messages.Sent(effects);
         _room.EndTurn(status.LastIndex);

@@ -227,7 +227,7 @@ internal sealed class RequestRouter(
             pending.Fail(request, QuorumError.NotAMember,
                 $"{node.Name} was removed from its cluster: send the request to a member, or add this node again");
         }
-        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(context.Now)))
+        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(context.Now, node.View.Core, node.Storage.Incarnation)))
         {
             pending.Defer(request);
         }
@@ -262,7 +262,10 @@ internal sealed class RequestRouter(
         }
         else if (request.IsQuery)
         {
-            forElection.Add(new Read(request.Id) { CanWait = request.Kind == RequestKind.Lease });
+            forElection.Add(new Read(request.Id)
+            {
+                CanWait = request.Kind == RequestKind.Lease, Witness = (request.ReplyTo as ReplyToPeer)?.Witness,
+            });
         }
         else if (MembershipChange.TryDecode(request.Payload.Span, out var change))
         {
@@ -327,7 +330,7 @@ internal sealed class RequestRouter(
             return;
         }
 
-        pending.Remove(request);
+        if (!pending.Remove(request)) return;
         if (result is null) request.ReplyTo.AnswerFrom(node.View.State.View);
         else request.ReplyTo.Answer(result);
     }

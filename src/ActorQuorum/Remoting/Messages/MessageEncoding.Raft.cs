@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using Google.Protobuf;
 
@@ -15,7 +14,6 @@ internal static partial class MessageEncoding
         var (group, term) = ((uint)message.Group, (ulong)message.Term);
         return message switch
         {
-            AppendEntries m => ToWire(m),
             AppendEntriesReply m => new Wire.AppendEntriesReply
             {
                 Group = group, Term = term, IsSuccess = m.IsSuccess, MatchIndex = (ulong)m.MatchIndex, HintIndex = (ulong)m.HintIndex,
@@ -40,26 +38,6 @@ internal static partial class MessageEncoding
             Introduction m => ToWire(m),
             _ => throw Unsendable(message),
         };
-    }
-
-    private static Wire.AppendEntries ToWire(AppendEntries append)
-    {
-        var wire = new Wire.AppendEntries
-        {
-            Group = (uint)append.Group, Term = (ulong)append.Term, PreviousIndex = (ulong)append.PreviousIndex,
-            PreviousTerm = (ulong)append.PreviousTerm, CommitIndex = (ulong)append.CommitIndex, Session = (ulong)append.Session,
-            Founding = append.Founding,
-        };
-        wire.Entries.Capacity = append.Entries.Length;
-        foreach (var entry in append.Entries)
-        {
-            wire.Entries.Add(new Wire.Entry
-            {
-                Index = (ulong)entry.Index, Term = (ulong)entry.Term, Kind = (Wire.EntryKind)entry.Kind, Payload = Wrap(entry.Payload),
-            });
-        }
-
-        return wire;
     }
 
     private static Wire.Heartbeat ToWire(Heartbeat m)
@@ -88,34 +66,6 @@ internal static partial class MessageEncoding
             ? new Wire.MemberContact { Name = contact.Name, Peer = contact.PeerAddress, Client = contact.ClientAddress }
             : null,
     };
-
-    private static AppendEntries FromWire(Wire.AppendEntries m, in MessageHeader header)
-    {
-        var (term, previousIndex, previousTerm) = (Number(m.Term), Number(m.PreviousIndex), Number(m.PreviousTerm));
-        var entries = ImmutableArray.CreateBuilder<Entry>(m.Entries.Count);
-        var (lastIndex, lastTerm) = (previousIndex, Math.Max(1, previousTerm));
-        foreach (var wire in m.Entries)
-        {
-            var entry = new Entry(
-                Number(wire.Index), Number(wire.Term), ToEnum((int)wire.Kind, EntryKind.FeatureLevel), wire.Payload.Memory);
-            if (entry.Index != lastIndex + 1 || entry.Term < lastTerm || entry.Term > term)
-            {
-                throw new MalformedMessageException(
-                    $"entry {entry.Index} of term {entry.Term} cannot follow entry {lastIndex} of term {lastTerm} in term {term}");
-            }
-
-            (lastIndex, lastTerm) = (entry.Index, entry.Term);
-            entries.Add(entry);
-        }
-
-        return new AppendEntries(
-            Group(m.Group), header.From, header.To, term, header.Incarnation,
-            previousIndex, previousTerm, entries.MoveToImmutable(), Number(m.CommitIndex))
-        {
-            Session = Number(m.Session),
-            Founding = m.Founding,
-        };
-    }
 
     private static AppendEntriesReply FromWire(Wire.AppendEntriesReply m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
@@ -182,7 +132,7 @@ internal static partial class MessageEncoding
         };
     }
 
-    private static int Group(uint group) =>
+    public static int Group(uint group) =>
         group <= int.MaxValue ? (int)group : throw new MalformedMessageException($"the group {group} is out of range");
 
     private static string ContactText(string text) => Encoding.UTF8.GetByteCount(text) <= MemberContact.MaxTextBytes

@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Remoting.Messages;
@@ -7,15 +8,6 @@ namespace ActorQuorum.Remoting.Messages;
 /// <content>Forwarded requests, their answers, and the names of processors.</content>
 internal static partial class MessageEncoding
 {
-    private static Wire.Forward ToWire(Forward forward) => new()
-    {
-        RequestId = (ulong)forward.RequestId,
-        Kind = (Wire.RequestKind)forward.Kind,
-        Payload = Wrap(forward.Payload),
-        TimeoutTicks = (ulong)Math.Clamp(forward.Timeout.Ticks, 0, TimeoutLimit.Ticks),
-        AnswersItself = forward.AnswersItself,
-    };
-
     private static Wire.ForwardReply ToWire(ForwardReply reply)
     {
         if (!reply.IsValid)
@@ -40,16 +32,23 @@ internal static partial class MessageEncoding
         return wire;
     }
 
-    private static Forward FromWire(Wire.Forward m) => new(
-        Number(m.RequestId), ToEnum((int)m.Kind, RequestKind.Lease), m.Payload.Memory,
-        m.TimeoutTicks <= (ulong)TimeoutLimit.Ticks
-            ? new TimeSpan((long)m.TimeoutTicks)
-            : throw new MalformedMessageException($"a timeout of {m.TimeoutTicks} ticks exceeds {TimeoutLimit}"))
+    private static RequestBatch ReadBatch(ReadOnlyMemory<byte> body)
     {
-        AnswersItself = m.AnswersItself,
-    };
+        var (forwards, replies) = (new List<Forward>(), new List<ForwardReply>());
+        var reader = new WireReader(body.Span);
+        while (reader.Next())
+        {
+            switch (reader.Tag)
+            {
+                case 1 << 3 | (uint)WireType.Length: forwards.Add(BatchEncoding.ReadForward(reader.Bytes(body))); break;
+                case 2 << 3 | (uint)WireType.Length: replies.Add(FromWire(Parse(Wire.ForwardReply.Parser, reader.Bytes(body).Span))); break;
+                default: reader.Skip(); break;
+            }
+        }
 
-    private static RequestBatch FromWire(Wire.RequestBatch m) => new([.. m.Forwards.Select(FromWire)], [.. m.Replies.Select(FromWire)]);
+        BatchEncoding.ThrowIfDamaged(reader);
+        return new([.. forwards], [.. replies]);
+    }
 
     private static ForwardReply FromWire(Wire.ForwardReply m)
     {

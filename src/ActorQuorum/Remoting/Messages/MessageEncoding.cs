@@ -85,20 +85,30 @@ internal static partial class MessageEncoding
 
     public static byte[] Encode(ReadOnlySpan<byte> header, PeerMessage message)
     {
-        var body = ToWire(message);
-        var bytes = new byte[header.Length + body.CalculateSize()];
-        header.CopyTo(bytes);
-        body.WriteTo(bytes.AsSpan(header.Length));
+        var generated = ToWire(message);
+        var bytes = new byte[header.Length + GetDirectSize(message) + (generated?.CalculateSize() ?? 0)];
+        var writer = new WireWriter(bytes);
+        writer.Raw(header);
+        if (message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append);
+        if (message is Forward single) BatchEncoding.Write(ref writer, single);
+        foreach (var forward in (message as RequestBatch)?.Forwards ?? [])
+        {
+            writer.Length(1, BatchEncoding.GetSize(forward));
+            BatchEncoding.Write(ref writer, forward);
+        }
+
+        generated?.WriteTo(bytes.AsSpan(writer.Position));
         return bytes;
     }
 
     /// <summary>Returns whether the encoded message, excluding its header, is within the size limit.</summary>
     public static bool Fits(PeerMessage message, int limitBytes) =>
-        EstimateSize(message) <= limitBytes || ToWire(message).CalculateSize() <= limitBytes;
+        EstimateSize(message) <= limitBytes || GetDirectSize(message) + (ToWire(message)?.CalculateSize() ?? 0) <= limitBytes;
 
     /// <exception cref="MalformedMessageException">There is no valid header.</exception>
-    public static MessageHeader DecodeHeader(ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> body)
+    public static MessageHeader DecodeHeader(ReadOnlyMemory<byte> message, out ReadOnlyMemory<byte> body)
     {
+        var bytes = message.Span;
         var (size, start) = bytes switch
         {
             [< 0x80, ..] => (bytes[0], 1),
@@ -112,7 +122,7 @@ internal static partial class MessageEncoding
         }
 
         var wire = Parse(Wire.PeerHeader.Parser, bytes.Slice(start, size));
-        body = bytes[(start + size)..];
+        body = message[(start + size)..];
         return new MessageHeader(wire.ClusterId, new MemberId(wire.From), new MemberId(wire.To), wire.Incarnation, wire.Process)
         {
             ProtocolVersion = wire.ProtocolVersion,
@@ -124,11 +134,18 @@ internal static partial class MessageEncoding
         };
     }
 
-    /// <summary>Decodes a message. The payloads are copied, so they do not keep <paramref name="body"/> in memory.</summary>
+    /// <summary>Decodes a message. Entries refer to <paramref name="body"/>, so it must never change.</summary>
     /// <exception cref="MalformedMessageException">The kind is unknown, or the message is invalid.</exception>
-    public static PeerMessage Decode(string kind, in MessageHeader header, ReadOnlySpan<byte> body) => kind switch
+    public static PeerMessage Decode(string kind, in MessageHeader header, ReadOnlyMemory<byte> body) => kind switch
     {
-        "AE" => new Consensus(FromWire(Parse(Wire.AppendEntries.Parser, body), header)),
+        "AE" => new Consensus(BatchEncoding.ReadAppend(header, body)),
+        "FW" => BatchEncoding.ReadForward(body),
+        "RB" => ReadBatch(body),
+        _ => DecodeGenerated(kind, header, body.Span),
+    };
+
+    private static PeerMessage DecodeGenerated(string kind, in MessageHeader header, ReadOnlySpan<byte> body) => kind switch
+    {
         "AR" => new Consensus(FromWire(Parse(Wire.AppendEntriesReply.Parser, body), header)),
         "HB" => new Consensus(FromWire(Parse(Wire.Heartbeat.Parser, body), header)),
         "HR" => new Consensus(FromWire(Parse(Wire.HeartbeatReply.Parser, body), header)),
@@ -136,9 +153,7 @@ internal static partial class MessageEncoding
         "VR" => new Consensus(FromWire(Parse(Wire.RequestVoteReply.Parser, body), header)),
         "TN" => new Consensus(FromWire(Parse(Wire.TimeoutNow.Parser, body), header)),
         "IN" => new Consensus(FromWire(Parse(Wire.Introduction.Parser, body), header)),
-        "FW" => FromWire(Parse(Wire.Forward.Parser, body)),
         "FR" => FromWire(Parse(Wire.ForwardReply.Parser, body)),
-        "RB" => FromWire(Parse(Wire.RequestBatch.Parser, body)),
         "PW" => new ProcessorsRequest(Number(Parse(Wire.ProcessorsRequest.Parser, body).Number)),
         "PT" => FromWire(Parse(Wire.ProcessorsReply.Parser, body)),
         "SS" => new SpaceShortage((Shortage)Parse(Wire.SpaceShortage.Parser, body).Kind),
@@ -159,15 +174,22 @@ internal static partial class MessageEncoding
         _ => throw new MalformedMessageException("its kind is unknown; run the same release on all members"),
     };
 
-    private static IMessage ToWire(PeerMessage message) => message switch
+    /// <summary>Returns the size of the fields that <see cref="BatchEncoding"/> writes.</summary>
+    private static long GetDirectSize(PeerMessage message) => message switch
     {
+        Consensus(AppendEntries append) => BatchEncoding.GetSize(append),
+        Forward forward => BatchEncoding.GetSize(forward),
+        RequestBatch batch => batch.Forwards.Sum(forward => WireWriter.LengthFieldSize(BatchEncoding.GetSize(forward))),
+        _ => 0,
+    };
+
+    /// <summary>Returns the other fields, if there are any.</summary>
+    private static IMessage? ToWire(PeerMessage message) => message switch
+    {
+        Consensus(AppendEntries) or Forward or RequestBatch { Replies.IsEmpty: true } => null,
         Consensus(var raft) => ToWire(raft),
-        Forward forward => ToWire(forward),
         ForwardReply reply => ToWire(reply),
-        RequestBatch batch => new Wire.RequestBatch
-        {
-            Forwards = { batch.Forwards.Select(ToWire) }, Replies = { batch.Replies.Select(ToWire) },
-        },
+        RequestBatch batch => new Wire.RequestBatch { Replies = { batch.Replies.Select(ToWire) } },
         ProcessorsRequest(var number) => new Wire.ProcessorsRequest { Number = (ulong)number },
         ProcessorsReply reply => new Wire.ProcessorsReply { Number = (ulong)reply.Number, Names = { reply.Names } },
         SpaceShortage(var kind) => new Wire.SpaceShortage { Kind = (uint)kind },
@@ -195,7 +217,7 @@ internal static partial class MessageEncoding
     /// <summary>Returns a cheap upper bound on the encoded size of common messages, and int.MaxValue for the rest.</summary>
     private static long EstimateSize(PeerMessage message) => message switch
     {
-        Consensus { Message: AppendEntries append } => append.Entries.Sum(entry => entry.Payload.Length + 40L) + 100,
+        Consensus { Message: AppendEntries append } => BatchEncoding.GetSize(append),
         Consensus { Message: not Introduction } => 100,
         Forward forward => forward.Payload.Length + 100L,
         ForwardReply { Detail: null, Result: null or { Error: null } } reply => (reply.Result?.Payload.Length ?? 0) + 100L,
@@ -229,10 +251,10 @@ internal static partial class MessageEncoding
             ? throw new MalformedMessageException($"it has more than {BallotFieldLimit} fields")
             : message;
 
-    private static long Number(ulong value) =>
+    public static long Number(ulong value) =>
         value < NumberLimit ? (long)value : throw new MalformedMessageException($"the number {value} is negative or out of range");
 
-    private static T ToEnum<T>(int value, T last)
+    public static T ToEnum<T>(int value, T last)
         where T : struct, Enum =>
         (uint)value <= (uint)Unsafe.BitCast<T, int>(last)
             ? Unsafe.BitCast<int, T>(value)

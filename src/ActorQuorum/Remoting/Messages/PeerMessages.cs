@@ -33,6 +33,12 @@ internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<
 {
     /// <summary>Whether the follower needs no reply if the command's entry succeeds with an empty result. A reply does no harm.</summary>
     public bool AnswersItself { get; init; }
+
+    /// <summary>The follower's term, if it is a <see cref="ReadWitness"/> of its query. Otherwise zero.</summary>
+    public long Term { get; init; }
+
+    /// <summary>The follower's data directory, if there is a <see cref="Term"/>.</summary>
+    public ulong Incarnation { get; init; }
 }
 
 /// <summary>The leader's answer to <see cref="Forward"/>: a command's result, the read index for a query, or an error.</summary>

@@ -24,6 +24,62 @@ public sealed class ReadTests
         ready.RequestIds.ShouldBe([1]);
     }
 
+    [Theory]
+    [InlineData(3, 1, 2000, true, true)]
+    [InlineData(5, 1, 2000, true, false)]
+    [InlineData(3, 2, 2000, true, false)]
+    [InlineData(3, 1, 2001, true, false)]
+    [InlineData(3, 1, 2000, false, false)]
+    public void A_forwarded_read_needs_no_round_if_its_follower_completes_the_quorum(
+        int members, long term, ulong incarnation, bool canVote, bool isConfirmed)
+    {
+        var node = SettledLeader(members);
+        node.Receive(node.Peer(2).Confirms(1, 0, canVote));
+        node.Turn(new Read(1) { Witness = new(CoreCluster.Id(2), incarnation, term) });
+        node.Reads.Select(ready => ready.Index).ShouldBe(isConfirmed ? [1] : []);
+        node.Cluster.Sent<Heartbeat>().Any().ShouldBe(!isConfirmed);
+    }
+
+    [Fact]
+    public void A_forwarded_read_waits_until_the_new_leader_has_committed_an_entry()
+    {
+        var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
+        MakeLeader(node);
+        node.Receive(node.Peer(2).Confirms(2, 0));
+        node.Turn(new Read(1) { Witness = new(CoreCluster.Id(2), 2000, 2) });
+        node.Reads.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    public void A_follower_is_a_witness_only_after_a_heartbeat_has_found_its_log_complete(long acknowledgedIndex, bool canWitness)
+    {
+        var node = CoreCluster.Of(3, _ => [1, 1], _ => 1)[1];
+        node.Receive(node.Peer(2).Appends(1, 2, 1, [], commit: 1));
+        node.Core.CanWitness.ShouldBeFalse();
+        node.Receive(new Heartbeat(0, CoreCluster.Id(2), node.Id, 1, 2000, acknowledgedIndex, Round: 1));
+        node.Core.CanWitness.ShouldBe(canWitness);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Frequent_reads_ask_only_the_fastest_follower_until_it_fails(bool isConnectionLost)
+    {
+        var node = SettledLeader(3);
+        node.Read(1);
+        node.Receive(node.Peer(3).Confirms(1, node.Peer(3).Take<Heartbeat>().Round));
+        node.Cluster.Drop();
+        node.Read(2);
+        node.Cluster.Sent<Heartbeat>().ShouldHaveSingleItem().To.ShouldBe(CoreCluster.Id(3));
+
+        if (isConnectionLost) node.Turn(new Unreachable(CoreCluster.Id(3)));
+        else node.Cluster.Advance(CoreCluster.Heartbeat, node);
+        node.Receive(node.Peer(2).Confirms(1, node.Peer(2).Take<Heartbeat>().Round));
+        node.Reads.Count.ShouldBe(2);
+    }
+
     [Fact]
     public void An_earlier_round_does_not_confirm_a_read()
     {

@@ -5,6 +5,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
 /// <summary>
 /// Raft §8: a leader serves a read only after a majority of the voters has acknowledged a heartbeat sent after the read arrived.
+/// The follower that has forwarded the read in the same term counts too.
 /// Joint consensus requires a majority of both the old and the new voters.
 /// </summary>
 internal sealed class ReadsConfirmedByMajority : ClusterInvariant
@@ -18,7 +19,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         {
             case Read read:
                 var leadership = GetLeadership(node);
-                leadership.Reads[read.RequestId] = leadership.Round + 1;
+                leadership.Reads[read.RequestId] = (leadership.Round + 1, read.Witness);
                 break;
             case Received(HeartbeatReply reply) when reply.Term == node.Core.Term:
                 GetLeadership(node).RecordReply(reply, reply.CanVote, reply.Round);
@@ -38,8 +39,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
                 leadership.Round = Math.Max(leadership.Round, heartbeat.Round);
         foreach (var ready in effects.Reads)
             foreach (var request in ready.RequestIds)
-                if (leadership.Reads.Remove(request, out var round))
-                    Check(node, leadership, round);
+                if (leadership.Reads.Remove(request, out var read))
+                    Check(node, leadership, read.Round, read.Witness);
         leadership.LastIndex = node.Core.Log.LastIndex;
     }
 
@@ -49,7 +50,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     /// Checks that a majority has acknowledged the heartbeat round. If the configuration changed in this turn, a majority of either
     /// configuration is enough, because the read may have been confirmed before or after the change.
     /// </summary>
-    private void Check(SimulatedNode node, Leadership leadership, long round)
+    private void Check(SimulatedNode node, Leadership leadership, long round, ReadWitness? witness)
     {
         var (before, now) = (node.Core.MembershipAt(leadership.LastIndex), node.Core.Membership);
         Require(
@@ -57,7 +58,9 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
             $"{node.Name} confirms a read in term {leadership.Term}, but no majority of {Majority.Describe(now)} answered round {round}");
 
         bool HasConfirmed(Membership members) => Majority.IsReached(
-            members, id => id == node.Id || leadership.HasConfirmed(id, members.GetIncarnation(id), round));
+            members,
+            id => id == node.Id || witness == new ReadWitness(id, members.GetIncarnation(id), leadership.Term)
+                || leadership.HasConfirmed(id, members.GetIncarnation(id), round));
     }
 
     /// <summary>
@@ -81,7 +84,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         /// <summary>The last index after the previous turn.</summary>
         public long LastIndex { get; set; }
 
-        public Dictionary<long, long> Reads { get; } = [];
+        public Dictionary<long, (long Round, ReadWitness? Witness)> Reads { get; } = [];
 
         /// <summary>
         /// Records a reply. The heartbeat round and the right to vote are tracked separately, because a member with a new data
