@@ -1,6 +1,6 @@
 #!/usr/bin/env pwsh
 # Usage: ./build.ps1 [restore|build|test|test-slow|pack]
-#        ./build.ps1 publish [runtime identifier, such as linux-arm64; default: this machine's]
+#        ./build.ps1 publish [native, or a runtime identifier, such as linux-arm64; default: this machine's]
 #        ./build.ps1 prove [names of proofs in docs/internals/proof.md; default: all long runs] [no-build]
 #        ./build.ps1 run [arguments of aq; default: cluster]
 [CmdletBinding()]
@@ -29,10 +29,12 @@ switch ($Target) {
     'prove'   { ./tests/prove.ps1 @Arguments }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
     'publish' {
-        if ($Arguments.Count -gt 1) { throw 'publish takes one runtime identifier, such as linux-x64, linux-arm64 or win-x64.' }
+        if ($Arguments.Count -gt 1) { throw 'publish takes the word native or one runtime identifier, such as linux-x64, linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'
-        $runtime = if ($Arguments) { $Arguments[0] } else { dotnet msbuild $project -getProperty:NETCoreSdkPortableRuntimeIdentifier }
-        dotnet publish $project -c Release -r $runtime -p:Standalone=true -o "artifacts/$runtime"
+        $isNative = $Arguments -contains 'native'
+        $runtime = if ($Arguments -and -not $isNative) { $Arguments[0] }
+            else { dotnet msbuild $project -getProperty:NETCoreSdkPortableRuntimeIdentifier }
+        dotnet publish $project -c Release -r $runtime -p:Standalone=true "-p:Native=$isNative" -o "artifacts/$runtime"
     }
     'run' {
         if (-not $Arguments) { $Arguments = @('cluster') }

@@ -2,11 +2,15 @@
 #
 #   docker build -f config/Dockerfile -t actorquorum .
 
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0-aot AS build
+ARG BUILDARCH
 ARG TARGETARCH
 WORKDIR /source
 COPY . .
-RUN dotnet publish src/ActorQuorum.Cli -c Release -a "$TARGETARCH" -p:Standalone=true -p:RunAnalyzers=false -o /out
+
+# The image has a linker only for its own architecture. For another one, aq contains the .NET runtime instead.
+RUN dotnet publish src/ActorQuorum.Cli -c Release -a "$TARGETARCH" -p:Standalone=true -o /out \
+    -p:Native="$([ "$TARGETARCH" = "$BUILDARCH" ] && echo true)"
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 COPY --from=build /out/aq /usr/local/bin/aq

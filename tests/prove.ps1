@@ -12,6 +12,8 @@ $seeds = '\d+ of \d+ seeds \(\S+\)|\d+ (faults|repeated writes|values healed|mas
 $proofs = [ordered]@{
     bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
+    native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
+        '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 24)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
@@ -34,6 +36,11 @@ if ($args -notcontains 'no-build') {
 # Twenty members share the machine, so they are precompiled.
 if ($names -contains 'akka' -or $names -contains 'bank') {
     dotnet publish tests/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
+    if ($LASTEXITCODE -ne 0) { exit 1 }
+}
+
+if ($names -contains 'native') {
+    dotnet publish src/ActorQuorum.Cli -c Release --use-current-runtime -p:Standalone=true -p:Native=true -o "$runs/native"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 

@@ -8,6 +8,9 @@ internal sealed class CliProcess : IAsyncDisposable
 {
     public static readonly string Library = Path.Combine(AppContext.BaseDirectory, "aq.dll");
 
+    /// <summary>A native <c>aq</c> that runs in place of <c>dotnet aq.dll</c>, or null. <c>build.ps1 prove native</c> sets it.</summary>
+    public static readonly string? Native = Environment.GetEnvironmentVariable("NATIVE_AQ");
+
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
     private readonly Process _process;
@@ -39,7 +42,7 @@ internal sealed class CliProcess : IAsyncDisposable
     public static CliProcess Start(params IEnumerable<string> arguments) => new(StartInfo("dotnet", [Library, .. arguments]));
 
     public static CliProcess StartLimited(int openFiles, params IEnumerable<string> arguments) =>
-        StartProgram("bash", ["-c", $"ulimit -n {openFiles}; exec dotnet \"$@\"", "bash", Library, .. arguments]);
+        StartProgram("bash", ["-c", $"ulimit -n {openFiles}; exec \"$@\"", "bash", "dotnet", Library, .. arguments]);
 
     public static CliProcess Start(long? heapBytes, IEnumerable<string> arguments)
     {
@@ -128,7 +131,14 @@ internal sealed class CliProcess : IAsyncDisposable
         await _process.WaitForExitAsync();
     }
 
-    private static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments) => new(program, arguments)
+    private static ProcessStartInfo StartInfo(string program, IEnumerable<string> arguments)
+    {
+        string[] words = [program, .. arguments];
+        var at = Native is null ? -1 : words.AsSpan().IndexOf(["dotnet", Library]);
+        return StartInfo(at < 0 ? words : [.. words[..at], Native!, .. words[(at + 2)..]]);
+    }
+
+    private static ProcessStartInfo StartInfo(string[] words) => new(words[0], words[1..])
     {
         RedirectStandardInput = true,
         RedirectStandardOutput = true,

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 
 namespace ActorQuorum.TestKit.Cluster.Recording;
 
@@ -9,17 +8,10 @@ internal sealed class RecordedSlice
 {
     private const int MaxBytes = 8 << 20;
 
-    private static readonly JsonSerializerOptions s_json = new()
-    {
-        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
-        DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-        Converters = { new JsonStringEnumConverter() },
-    };
-
     private readonly ArrayBufferWriter<byte> _events = new();
     private readonly byte[] _state;
 
-    public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, ToJson(state));
+    public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, RecordedJson.From(state));
 
     public TimeSpan Start { get; }
 
@@ -27,13 +19,11 @@ internal sealed class RecordedSlice
 
     public bool IsFull => _events.WrittenCount >= MaxBytes;
 
-    public static byte[] ToJson(object value) => JsonSerializer.SerializeToUtf8Bytes(value, value.GetType(), s_json);
-
     public void Add(object recordedEvent)
     {
         if (IsFull) return;
         if (_events.WrittenCount > 0) _events.Write(","u8);
-        _events.Write(ToJson(recordedEvent));
+        _events.Write(RecordedJson.From(recordedEvent));
     }
 
     public void WriteTo(Utf8JsonWriter writer)

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Remoting.Messages;
 
@@ -30,7 +31,7 @@ internal sealed class RunRecorder
     private long Now => ToMicroseconds(_cluster.Now);
 
     public RunRecording End(GuaranteeViolationException? violation) =>
-        new(_cluster.Now, violation, RecordedSlice.ToJson(_marks), _slices.Choose(violation is not null));
+        new(_cluster.Now, violation, RecordedJson.From(_marks), _slices.Choose(violation is not null));
 
     /// <summary>Adds a line of narration to the replay.</summary>
     public void Narrate(string text) => Add(new { at = Now, @is = "say", text });
@@ -147,21 +148,22 @@ internal sealed class RunRecorder
         });
     }
 
-    private void Add(object recordedEvent) => _slices.At(_cluster.Now)?.Add(recordedEvent);
+    private void Add<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T recordedEvent)
+        where T : class => _slices.At(_cluster.Now)?.Add(recordedEvent);
 
     private void Mark(string what, string? node)
     {
-        if (_marks.Count < MaxMarks) _marks.Add(new { at = Now, @is = what, node });
+        if (_marks.Count < MaxMarks) _marks.Add(RecordedJson.Keep(new { at = Now, @is = what, node }));
     }
 
-    private object CaptureState() => new
+    private object CaptureState() => RecordedJson.Keep(new
     {
         nodes = _cluster.Nodes.Where(node => node.Incarnation != 0).Select(node => RecordedNode.Of(node, GetName) with
         {
             PausedUntil = _pausedUntil.TryGetValue(node.Name, out var until) && until > _cluster.Now ? ToMicroseconds(until) : null,
         }),
         cuts = _cuts,
-    };
+    });
 
     private string? GetName(MemberId id)
     {
