@@ -7,6 +7,7 @@ using ActorQuorum.Cli.Commands.Nodes;
 using ActorQuorum.Cli.Commands.Tools;
 using ActorQuorum.Cli.Commands.Users;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Native;
 using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli;
@@ -65,7 +66,7 @@ internal static class CommandLine
     public static async Task<int> RunAsync(string[] args)
     {
         OldCommand.ApplyIfRunning();
-        if (InvalidArguments.Find(args) is { } invalid)
+        if ((HeapVariables.Apply() ?? InvalidArguments.Find(args)) is { } invalid)
         {
             ErrorLine.Write(invalid);
             return ExitCode.Usage;

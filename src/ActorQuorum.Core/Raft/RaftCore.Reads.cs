@@ -61,7 +61,7 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// A quorum is enough, so most rounds go only to the followers that confirmed the last one. Once in each heartbeat interval, a round
-    /// goes to all, which finds the fastest again. If a chosen follower is silent, the next regular heartbeat confirms the reads.
+    /// goes to all, so that the fastest are chosen again. If a chosen one is silent, the next regular heartbeat confirms the reads.
     /// </summary>
     private void SendReadRound()
     {

@@ -47,7 +47,7 @@ public sealed class RuntimeTests
         using var client = new ScratchFolder();
         foreach (var file in new DirectoryInfo(AppContext.BaseDirectory).EnumerateFiles())
             if (Regex.IsMatch(
-                file.Name, @"^(aq\.(dll|run)|(ActorQuorum(\.(Abs|Client|Core).*)?|G(oogle|rpc).*|(System|Microsoft.Ext).*)\.dll)"))
+                file.Name, @"^(aq\.(dll|run)|(ActorQuorum(\.(Abs|Client|Core).*)?|G(oogle|rpc).*|(System|Spectre|Microsoft.Ext).*)\.dll)"))
                 file.CopyTo(Path.Combine(client.Path, file.Name));
         var get = await CliProcess.RunAsync(
             CliProcess.StartProgram("dotnet", Path.Combine(client.Path, "aq.dll"), "get", "k", "--endpoints", cluster.Endpoints));

@@ -141,6 +141,11 @@ internal sealed class RealNode : IAsyncDisposable
         await WriteAsync("settled", "2");
     }
 
+    /// <summary>A member with a new data directory serves reads before it can vote.</summary>
+    public Task WaitForVoteAsync() => Eventually.HoldsAsync(
+        $"{Name} can vote", async () => (await CallAsync((node, options) => node.Debug.DumpAsync(new(), options))).Proven,
+        Process!.ToString);
+
     /// <summary>Runs <c>aq member</c> with this node as the endpoint.</summary>
     public Task<CliProcess> ChangeMembersAsync(params string[] words) =>
         MemberChange.RunAsync(() => CliProcess.Start(["member", .. words, "--endpoints", ClientAddress, "--timeout", "60s"]));

@@ -28,7 +28,7 @@ internal static class RecordedJson
         {
             case null or string or Enum: writer.WriteStringValue(value?.ToString()); break;
             case bool flag: writer.WriteBooleanValue(flag); break;
-            case IConvertible number: writer.WriteNumberValue(number.ToInt64(null)); break;
+            case IConvertible number: writer.WriteNumberValue(number.ToDecimal(null)); break;
             case IEnumerable items:
                 writer.WriteStartArray();
                 foreach (var item in items) Write(writer, item);

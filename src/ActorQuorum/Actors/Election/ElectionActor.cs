@@ -73,7 +73,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         var effects = core.EndTurn();
         var before = node.View.Core;
 
-        // Publish before anything is sent. A forwarded read must never state an older term than a vote that has left.
+        // Publish before anything is sent. A forwarded read must never state an older term than a vote that was already sent.
         var status = Publish(effects);
         _messages.Sent(effects);
         _room.EndTurn(status.LastIndex);

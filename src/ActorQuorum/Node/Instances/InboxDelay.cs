@@ -4,7 +4,7 @@ namespace ActorQuorum.Node.Instances;
 
 /// <summary>
 /// Lets the server's calls that have already arrived join a batch. They wait in the thread pool's queue, so the inbox goes to the end of
-/// that queue until it is empty, or until <see cref="Limit"/> has passed. A lone request finds it empty, and does not wait.
+/// that queue until it is empty, or until <see cref="Limit"/> has passed. In an idle process, a request does not wait.
 /// </summary>
 /// <param name="send">Sends the inbox to the NodeActor. Only then can the next delay begin.</param>
 /// <param name="time">Measures the delay.</param>

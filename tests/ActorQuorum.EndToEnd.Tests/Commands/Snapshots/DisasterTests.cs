@@ -70,6 +70,7 @@ public sealed class DisasterTests
         await founder.WaitForValueAsync("meanwhile", "1");
         (await founder.ReadAsync("before")).ShouldBe("1");
         (await founder.ReadAsync("second")).ShouldBeNull();
+        await founder.WaitForVoteAsync();
         await cluster.Nodes[1].KillAsync();
         await founder.WriteAsync("with its vote", "1");
     }
