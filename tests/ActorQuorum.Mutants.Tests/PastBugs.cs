@@ -14,11 +14,10 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        // Needs a seed with small segments, frequent snapshots and many clients.
         new("truncation into a deleted segment rejected",
             new Edit("src/ActorQuorum/Durability/Log/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
         {
-            FirstSeed = 5028, Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
+            FirstSeed = 6, Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
         },
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.

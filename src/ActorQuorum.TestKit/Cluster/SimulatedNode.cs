@@ -226,7 +226,10 @@ public sealed partial class SimulatedNode
         var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
         storage.Values?.Files.Discarding += number => Values.RecordDamage(storage.Values.Files.GetPath(number));
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
-        var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now);
+        var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now)
+        {
+            CheckTrim = trim => TrimmedLogRecovers.Check(this, storage.ClusterId, trim),
+        };
         var peers = new SimulatedPeers(
             _network, Id, Identity.Members.Select(member => member.Id).Where(id => id != Id), message => _invariants.Sent(this, message),
             () => Actors?.View.MayNotKnowItsLeader == true);

@@ -8,12 +8,18 @@ namespace ActorQuorum.TestKit.Disk;
 /// <summary>Records what was written to a node's log and flushed, so that invariants need not trust the node.</summary>
 internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnumerable<Entry> entries, Func<TimeSpan> now) : ILogStore
 {
+    private const int CheckedTrims = 3;
+
     private readonly List<PersistRequest> _written = [];
     private long _flushedBytes;
     private long _pendingMarkedBytes;
     private long _batchStart;
+    private int _trimsToCheck;
     private readonly List<Entry> _entries = [.. entries];
     private LogBase _base = recovered.Base;
+
+    /// <summary>Runs the first deletions of segments after a truncation, which may reach back into those segments.</summary>
+    public Action<Action>? CheckTrim { get; init; }
 
     public HardState State { get; private set; } = recovered.State;
 
@@ -96,7 +102,9 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
         _flushedBytes -= trimmedBytes;
         _pendingMarkedBytes -= trimmedBytes;
         LastBatch = (LastBatch.Start - trimmedBytes, LastBatch.End - trimmedBytes);
-        return trim;
+        if (trim is null || _trimsToCheck == 0 || CheckTrim is null) return trim;
+        _trimsToCheck--;
+        return () => CheckTrim(trim);
     }
 
     public void Close() => inner.Close();
@@ -114,6 +122,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
 
         if (persist.TruncateFrom > 0)
         {
+            _trimsToCheck = CheckedTrims;
             var keptCount = (int)(persist.TruncateFrom - 1 - _base.Index);
             _entries.RemoveRange(keptCount, _entries.Count - keptCount);
         }

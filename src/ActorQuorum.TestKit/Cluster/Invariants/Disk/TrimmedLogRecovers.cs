@@ -1,0 +1,32 @@
+using ActorQuorum.Durability.Log;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
+
+/// <summary>A log that could be recovered still can after its old segments are deleted. A real crash rarely comes at that moment.</summary>
+internal static class TrimmedLogRecovers
+{
+    public static void Check(SimulatedNode node, ulong clusterId, Action trim)
+    {
+        var wasDamaged = FindDamage(node, clusterId) is not null;
+        trim();
+        if (!wasDamaged && FindDamage(node, clusterId) is { } damage)
+            throw new GuaranteeViolationException(nameof(TrimmedLogRecovers), $"{node.Name} could not restart now: {damage}");
+    }
+
+    /// <summary>Recovers a copy, so the run does not change.</summary>
+    private static string? FindDamage(SimulatedNode node, ulong clusterId)
+    {
+        var files = node.Disk.FilesUnder(node.LogDirectory).ToDictionary(file => file.Path, file => node.Disk.Bytes(file.Path));
+        var options = new WriteAheadLogOptions { ClusterId = clusterId, Member = node.Id, Incarnation = node.Incarnation };
+        try
+        {
+            if (files.Count > 0) WriteAheadLog.Open(SimulatedDisk.Restore(0, files), node.LogDirectory, options, out _).Dispose();
+            return null;
+        }
+        catch (IOException damage)
+        {
+            return damage.Message;
+        }
+    }
+}
