@@ -29,7 +29,7 @@ switch ($Target) {
     'prove'   { ./tests/prove.ps1 @Arguments }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
     'publish' {
-        if ($Arguments.Count -gt 1) { throw 'publish takes the word native or one runtime identifier, such as linux-x64, linux-arm64 or win-x64.' }
+        if ($Arguments.Count -gt 1) { throw 'publish takes the word native or one runtime identifier, such as linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'
         $isNative = $Arguments -contains 'native'
         $runtime = if ($Arguments -and -not $isNative) { $Arguments[0] }

@@ -34,7 +34,7 @@ internal sealed class EventEncoder
         ? GetTable(item).TryGetValue(item.Change, out var shared) && shared.TryGetTarget(out var field) ? field : null
         : Volatile.Read(ref GetSlot(item)) is { } cached && cached.Event == item ? cached.Field : null;
 
-    /// <summary>Can read the disk. Bytes that lack a value are not shared (see <see cref="DiskReads.TryWithout"/>).</summary>
+    /// <summary>Can read the disk. After a cache miss, the result is not shared (see <see cref="DiskReads.TryWithout"/>).</summary>
     public byte[] Encode(in WatchEvent item)
     {
         if (Find(item) is { } found) return found;

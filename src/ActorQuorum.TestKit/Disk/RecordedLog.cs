@@ -18,7 +18,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     private readonly List<Entry> _entries = [.. entries];
     private LogBase _base = recovered.Base;
 
-    /// <summary>Runs the first deletions of segments after a truncation, which may reach back into those segments.</summary>
+    /// <summary>Checks the first few trims after a truncation, because the truncation may refer to a deleted segment.</summary>
     public Action<Action>? CheckTrim { get; init; }
 
     public HardState State { get; private set; } = recovered.State;

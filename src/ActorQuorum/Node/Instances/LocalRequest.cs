@@ -16,13 +16,13 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
     /// <summary>Delivers the answer as part of a batch. Null if the caller's continuation might block.</summary>
     public AnswerBatches? Batches { get; init; }
 
-    /// <summary>Answers a query from the state that the actors have chosen. It never runs on an actor's thread.</summary>
+    /// <summary>Answers a query from the state that the actors have chosen. It never runs inside an actor.</summary>
     public Func<KeyValueView, LocalCall, ValueTask<CommandResult>>? Read { get; init; }
 
     /// <summary>Reads the values of the node instance that supplies the state.</summary>
     public ValueReader? Reader { get; init; }
 
-    /// <summary>How often this query has already read a state.</summary>
+    /// <summary>The number of earlier attempts at this query.</summary>
     public int Attempts { get; init; }
 }
 

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 
-/// <summary>A log that could be recovered still can after its old segments are deleted. A real crash rarely comes at that moment.</summary>
+/// <summary>Deleting old segments must leave a recoverable log. Random crashes rarely happen at that moment.</summary>
 internal static class TrimmedLogRecovers
 {
     public static void Check(SimulatedNode node, ulong clusterId, Action trim)
