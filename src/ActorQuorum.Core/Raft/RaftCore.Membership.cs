@@ -43,7 +43,9 @@ internal sealed partial class RaftCore
 
         if (!IsSettled || _changeRequest is not null)
         {
-            RefuseChange(request, MembershipRefusal.ChangeInProgress, "another membership change is in progress");
+            // A caller cannot foresee the leader's own changes, such as a promotion, so its request waits for them.
+            var refusal = _changeRequest is null ? MembershipRefusal.NotReady : MembershipRefusal.ChangeInProgress;
+            RefuseChange(request, refusal, "another membership change is in progress");
             return;
         }
 

@@ -177,6 +177,19 @@ public sealed class JointConsensusTests
     }
 
     [Fact]
+    public void A_change_waits_for_one_that_no_caller_of_this_leader_has_asked_for()
+    {
+        var node = CoreCluster.Of(3)[1];
+        Candidates.MakeSettledLeader(node);
+        Heartbeats(node, 2, 3);
+        node.Change(7, Learn(4));
+        Commit(node, 2);
+        Commit(node, 4);
+        node.Change(8, Learn(5));
+        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotReady);
+    }
+
+    [Fact]
     public void A_second_change_is_refused_during_the_first()
     {
         var node = CoreCluster.Of(3)[1];
