@@ -27,6 +27,9 @@ internal static class RandomSettings
     private const int ChunkDoublings = 6;
     private const int SeedsPerValueFiles = 3;
     private const int SeedsPerPriorities = 3;
+    private const long MinIndexMemoryBytes = 2 << 10;
+    private const int MinBlockBytes = 64;
+    private const int MinIndexBatchBytes = 256;
     private const int MaxInlineBytes = 16;
     private const int MinBatchBytes = 16;
     private const int BatchDoublings = 6;
@@ -114,6 +117,20 @@ internal static class RandomSettings
             CacheSizeBytes = random.Below(2) == 0 ? 0 : MinCacheBytes << (int)random.Below(CacheDoublings),
             MaintenanceRateBytes = MinMaintenanceRateBytes << (int)random.Below(MaintenanceRateDoublings),
             ReserveBytes = random.Below(2) == 0 ? SmallReserveBytes : storage.ReserveBytes,
+        };
+    }
+
+    public static bool ChoosesIndexFiles(ulong seed) => new SplitMix64(seed ^ 0x1DE8_F11E).Below(2) == 0;
+
+    /// <summary>Makes an index file out of every 10 to 100 changes, and gives its tables several levels.</summary>
+    public static StorageOptions ChooseIndexFiles(ulong seed, StorageOptions storage)
+    {
+        var random = new SplitMix64(seed ^ 0x1DE8_0B75);
+        return storage with
+        {
+            IndexMemoryBytes = MinIndexMemoryBytes << (int)random.Below(FileDoublings),
+            IndexBlockBytes = MinBlockBytes << (int)random.Below(FileDoublings),
+            ValueBatchBytes = Math.Max(storage.ValueBatchBytes, MinIndexBatchBytes),
         };
     }
 

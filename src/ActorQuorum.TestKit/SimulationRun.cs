@@ -56,7 +56,11 @@ public sealed class SimulationRun
         ArgumentNullException.ThrowIfNull(options);
         _options = options;
         _hasValueFiles = options.ValueFiles ?? RandomSettings.ChoosesValueFiles(options.Seed);
+        var hasIndexFiles = _hasValueFiles && options.Snapshots && (options.IndexFiles ?? RandomSettings.ChoosesIndexFiles(options.Seed));
         _allowedFaults = FaultSelection.GetAllowed(options, _hasValueFiles);
+
+        // This fault changes a value in memory.
+        if (hasIndexFiles) _allowedFaults = _allowedFaults.Remove(FaultKind.FlipBit);
         var limits = RandomSettings.ChooseLimits(options.Seed);
         var snapshots = options.Snapshots ? RandomSettings.ChooseSnapshots(options.Seed) : null;
         _compaction = options.CompactsItself ? RandomSettings.ChooseCompaction(options.Seed) : null;
@@ -80,7 +84,11 @@ public sealed class SimulationRun
             Log = ChooseStorage(limits(node).Log) with { CheckInterval = checkInterval },
         };
 
-        StorageOptions ChooseStorage(StorageOptions log) => _hasValueFiles ? RandomSettings.ChooseValueFiles(options.Seed, log) : log;
+        StorageOptions ChooseStorage(StorageOptions log)
+        {
+            if (_hasValueFiles) log = RandomSettings.ChooseValueFiles(options.Seed, log);
+            return hasIndexFiles ? RandomSettings.ChooseIndexFiles(options.Seed, log) : log;
+        }
     }
 
     /// <summary>The cluster, for inspection after a failure.</summary>

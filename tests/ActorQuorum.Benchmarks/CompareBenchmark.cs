@@ -12,21 +12,23 @@ internal static class CompareBenchmark
 {
     private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(30);
 
-    public static async Task RunAsync(string kind, int clients, int rounds, string[] clusters)
+    public static Task RunAsync(string kind, int clients, int rounds, string[] clusters) =>
+        RunAsync(rounds, [.. clusters.Select(endpoints => CreatePlan(kind, clients, endpoints))], s_warmup);
+
+    public static async Task RunAsync(int rounds, LoadPlan[] plans, TimeSpan warmup)
     {
-        var plans = clusters.Select(endpoints => CreatePlan(kind, clients, endpoints)).ToArray();
-        foreach (var plan in plans) await MeasureAsync(plan with { Warmup = s_warmup });
+        foreach (var plan in plans) await MeasureAsync(plan with { Warmup = warmup });
 
         var rates = plans.Select(_ => new List<double>()).ToArray();
         for (var round = 0; round < rounds; round++)
             foreach (var (index, plan) in round % 2 == 0 ? plans.Index() : plans.Index().Reverse())
                 rates[index].Add(await MeasureAsync(plan with { DoKeysExist = true }));
 
-        foreach (var (cluster, rate) in clusters.Zip(rates))
+        foreach (var (plan, rate) in plans.Zip(rates))
         {
             double[] ratios = [.. rate.Zip(rates[0], (own, first) => own / first)];
             Report.Line(
-                $"{kind}, {clients} clients, {cluster}: {Report.Median(rate):0}/s, ratio {Report.Median(ratios):0.00} ",
+                $"{plan.Kind}, {plan.Clients} clients, {plan.Endpoints[0]}: {Report.Median(rate):0}/s, ratio {Report.Median(ratios):0.00} ",
                 $"(quartiles {Report.Percentile(ratios, 0.25):0.00} to {Report.Percentile(ratios, 0.75):0.00})");
         }
     }

@@ -1,47 +1,126 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.Benchmarks.Harness;
+using ActorQuorum.Cli.Bench;
 using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Keys;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Fills a store of three nodes, and measures its memory, its disk, its pauses and a restart after <c>kill -9</c>.</summary>
-internal static class GrowthBenchmark
+/// <summary>Fills a store, and measures its memory, its disk, its pauses and a restart after <c>kill -9</c>.</summary>
+internal sealed class GrowthBenchmark(int valueBytes, string[] options)
 {
-    private const int Clients = 4;
+    private const int Clients = 8;
+    private const int Rounds = 9;
+    private const int Namespaces = 1000;
     private const int PutsPerTransaction = 100;
 
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
 
-    public static async Task RunAsync(ThreeProcesses cluster, int keys, int valueBytes)
+    /// <summary>Gives keys of 31 bytes.</summary>
+    private static readonly Keyspace s_keys = Keyspace.Named("registry.pods.default");
+
+    private int Nodes => int.Parse(Find("nodes") ?? "3", CultureInfo.InvariantCulture);
+
+    public async Task RunAsync(int[] sizes)
     {
-        using (cluster)
+        using ThreeProcesses cluster = options.Contains("etcd") ? new EtcdProcesses() : Create(Find("aq"), portOffset: 0);
+        await cluster.StartAsync();
+        await RestartAsync(cluster, keys: 0);
+        foreach (var (first, keys) in sizes.Prepend(0).Zip(sizes))
         {
-            await cluster.StartAsync();
-            using var leader = new Endpoint(cluster.Endpoints[await cluster.FindLeaderAsync()]);
-            var firstTerm = await GetTermAsync(leader);
-            var watch = Stopwatch.StartNew();
-            await Task.WhenAll(Enumerable.Range(0, Clients).Select(client => FillAsync(leader, client, keys, valueBytes)));
+            using var node = new Endpoint(cluster.Endpoints[0]);
+            var (firstTerm, watch) = (await GetTermAsync(node), Stopwatch.StartNew());
+            await FillAsync(cluster, first, keys);
+            var written = (double)cluster.Processes[0]!.WrittenBytes / (keys - first) / (GetKey(0).Length + valueBytes);
             Report.Line(
                 $"{cluster.Name}, {keys} keys of {valueBytes} bytes: fill {watch.Elapsed.TotalSeconds:0} s, ",
-                $"{await GetTermAsync(leader) - firstTerm} elections, private memory of the largest node ",
-                $"{cluster.Processes.Max(process => process!.PrivateBytes) >> 20} MiB, disk of a node {(cluster.DiskBytes / 3) >> 20} MiB");
+                $"disk of a node {(cluster.DiskBytes / Nodes) >> 20} MiB, {written:0.0} bytes written for each stored byte");
+            if (Find("against") is { } other) await ComparePagesAsync(cluster, other, keys);
+            if (options.Contains("load") && keys == sizes[^1]) await CompareLoadsAsync(cluster, keys);
+            Report.Line(
+                $"{await GetTermAsync(node) - firstTerm} elections, ",
+                $"private memory of the largest node {cluster.Processes.Max(process => process?.PrivateBytes) >> 20} MiB");
             if (cluster is QuorumProcesses) await ReportPausesAsync(cluster);
-
-            for (var i = 0; i < 3; i++) cluster.Kill(i);
-            watch.Restart();
-            await cluster.StartAsync();
-            Report.Line($"restart until a write succeeds on each node: {watch.Elapsed.TotalSeconds:0.0} s");
+            await RestartAsync(cluster, keys);
         }
+    }
+
+    private static ByteString GetKey(int number) => s_keys.ToStoredKey(number.ToString("D8", CultureInfo.InvariantCulture));
+
+    private static Task<RangeResponse> ReadPageAsync(Endpoint endpoint, int first, int limit) => endpoint.CallAsync(
+        (node, call) => node.KV.RangeAsync(new() { Key = GetKey(first), RangeEnd = s_keys.ToStoredKey("a"), Limit = limit }, call),
+        s_timeout);
+
+    private string? Find(string name) =>
+        Array.Find(options, option => option.StartsWith(name + "=", StringComparison.Ordinal))?[(name.Length + 1)..];
+
+    private QuorumProcesses Create(string? program, int portOffset) => new(nodes: Nodes, portOffset: portOffset)
+    {
+        Program = program, HeapBytes = Find("heap") is { } heap ? long.Parse(heap, CultureInfo.InvariantCulture) << 20 : null,
+    };
+
+    private async Task RestartAsync(ThreeProcesses cluster, int keys)
+    {
+        for (var i = 0; i < Nodes; i++) cluster.Kill(i);
+        var watch = Stopwatch.StartNew();
+        await cluster.StartAsync(endpoint =>
+            endpoint.CallAsync((node, call) => node.KV.RangeAsync(new() { Key = GetKey(0) }, call), TimeSpan.FromSeconds(1)));
+        Report.Line($"restart with {keys} keys, until a linearizable read succeeds on each node: {watch.Elapsed.TotalSeconds:0.0} s");
+        using var first = new Endpoint(cluster.Endpoints[0]);
+        if ((await ReadPageAsync(first, 0, limit: 1)).Count != keys) throw new InvalidOperationException("Keys are missing.");
+    }
+
+    private async Task CompareLoadsAsync(ThreeProcesses large, int keys)
+    {
+        using var small = Create(Find("aq"), portOffset: 20);
+        await small.StartAsync();
+        Report.Line($"The first line of each pair is a store of 10,000 keys.");
+        foreach (var kind in (string[])["get", "put"])
+        {
+            var plan = CompareBenchmark.CreatePlan(kind, 64, string.Join(',', small.Endpoints))
+                with { Keyspace = s_keys, ValueBytes = valueBytes, Duration = TimeSpan.FromSeconds(1) };
+            LoadPlan[] plans = [plan, plan with { Endpoints = large.Endpoints, Keys = keys, DoKeysExist = true }];
+            await CompareBenchmark.RunAsync(Rounds, plans, warmup: TimeSpan.FromSeconds(30));
+        }
+    }
+
+    private async Task ComparePagesAsync(ThreeProcesses cluster, string program, int keys)
+    {
+        using var other = Create(program, portOffset: 20);
+        await other.StartAsync();
+        await FillAsync(other, 0, keys);
+        using Endpoint own = new(cluster.Endpoints[await cluster.FindLeaderAsync()]);
+        using Endpoint theirs = new(other.Endpoints[await other.FindLeaderAsync()]);
+        await Task.WhenAll(TimeAsync(own, seconds: 30), TimeAsync(theirs, seconds: 30));
+        List<(double Own, double Theirs)> times = [];
+        for (var round = 0; round < Rounds; round++) times.Add((await TimeAsync(own, 0.5), await TimeAsync(theirs, 0.5)));
+        Report.Line(
+            $"a page of 500 with its count: {Report.Median([.. times.Select(time => time.Own)]):0.00} ms, ",
+            $"{Report.Median([.. times.Select(time => time.Own / time.Theirs)]):0.00} times the time of {program}");
+
+        async Task<double> TimeAsync(Endpoint endpoint, double seconds)
+        {
+            var (watch, pages) = (Stopwatch.StartNew(), 0);
+            for (; watch.Elapsed.TotalSeconds < seconds; pages++) await ReadPageAsync(endpoint, Random.Shared.Next(keys), limit: 500);
+            return watch.Elapsed.TotalMilliseconds / pages;
+        }
+    }
+
+    private async Task FillAsync(ThreeProcesses cluster, int first, int end)
+    {
+        using var leader = new Endpoint(cluster.Endpoints[await cluster.FindLeaderAsync()]);
+        await Task.WhenAll(Enumerable.Range(0, Clients).Select(client => FillAsync(leader, client, first, end - first)));
     }
 
     private static async Task<ulong> GetTermAsync(Endpoint endpoint) =>
         (await endpoint.CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options), s_timeout)).RaftTerm;
 
-    private static async Task FillAsync(Endpoint endpoint, int client, int keys, int valueBytes)
+    /// <summary>A cluster gets its keys in many places at once, like the namespaces of Kubernetes. One node gets them in order.</summary>
+    private async Task FillAsync(Endpoint endpoint, int client, int lowest, int keys)
     {
         var bytes = new byte[valueBytes];
         Random.Shared.NextBytes(bytes);
@@ -51,8 +130,8 @@ internal static class GrowthBenchmark
             var request = new TxnRequest();
             for (var i = first; i < Math.Min(keys, first + PutsPerTransaction); i++)
             {
-                var key = ByteString.CopyFromUtf8($"/registry/pods/{i % 997:x8}/pod-{i}");
-                request.Success.Add(new RequestOp { RequestPut = new() { Key = key, Value = value } });
+                var offset = Nodes == 1 || keys % Namespaces > 0 ? i : (i % Namespaces * (keys / Namespaces)) + (i / Namespaces);
+                request.Success.Add(new RequestOp { RequestPut = new() { Key = GetKey(lowest + offset), Value = value } });
             }
 
             await endpoint.CallAsync((node, options) => node.KV.TxnAsync(request, options), s_timeout);

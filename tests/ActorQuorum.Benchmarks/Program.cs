@@ -25,8 +25,9 @@ const string Usage = """
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
       start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
-      growth KEYS BYTES [HEAP_MIB|etcd]
-                           time to fill three nodes with KEYS values of BYTES bytes; their memory, disk, pauses and restart
+      growth KEYS,... BYTES [etcd] [aq=PATH] [heap=MIB] [nodes=1] [load] [against=PATH]
+                           fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
+                           "load" compares random requests with a small store, and "against" compares a page with another aq
       compare put|get CLIENTS ROUNDS ENDPOINTS...
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
@@ -78,11 +79,8 @@ switch (args)
     case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
         await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
         return 0;
-    case ["growth", var keys, var bytes, .. { Length: <= 1 } rest]:
-        ThreeProcesses store = rest is ["etcd"]
-            ? new EtcdProcesses()
-            : new QuorumProcesses { HeapBytes = rest is [var heap] ? (long)Number(heap) << 20 : null };
-        await GrowthBenchmark.RunAsync(store, Number(keys), Number(bytes));
+    case ["growth", var keys, var bytes, .. var options]:
+        await new GrowthBenchmark(Number(bytes), options).RunAsync([.. keys.Split(',').Select(Number)]);
         return 0;
     case ["leases"]: await LeaseBenchmark.RunAsync(3); return 0;
     case ["leases", var rounds]: await LeaseBenchmark.RunAsync(Number(rounds)); return 0;

@@ -38,7 +38,7 @@ public sealed class CoverageTests
     [
         .. Versions("segment", (int)SegmentHeader.FormatVersion),
         .. Versions("snapshot", (int)SnapshotHeader.FormatWithReferences),
-        .. Versions("state", KeyValueRestore.NewestFormat),
+        .. Versions("state", StateHead.NewestFormat).Except([$"state {StateHead.FormatOfTransfer}"]),
 
         // No released node wrote the first format, because it has no addresses. StoredExampleTests checks its bytes instead.
         .. Versions("membership", MembershipEncoding.Version).Skip(1),
@@ -71,8 +71,9 @@ public sealed class CoverageTests
     private static IEnumerable<string> FindInSnapshot(string path)
     {
         using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
-        var head = KeyValueRestore.ReadHead(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
-        return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {head.Format}"];
+        var head = StateHead.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
+        var format = head.HasFileList ? StateHead.FormatWithFileList : head.Format;
+        return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {format}"];
     }
 
     private static IEnumerable<string> FindInSegment(byte[] bytes)

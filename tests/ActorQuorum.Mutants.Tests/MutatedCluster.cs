@@ -81,6 +81,7 @@ internal sealed class MutatedCluster
             _optionsType.GetProperty("Leases")!.SetValue(options, _mutant.Leases);
             _optionsType.GetProperty("Upgrades", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, _mutant.Upgrades);
             _optionsType.GetProperty("ValueFiles", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, _mutant.ValueFiles);
+            _optionsType.GetProperty("IndexFiles", BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, false);
             if (_mutant.OperationsPerSecond is { } rate) _optionsType.GetProperty("OperationsPerSecond")!.SetValue(options, rate);
             foreach (var name in _mutant.Options)
                 _optionsType.GetProperty(name, BindingFlags.Instance | BindingFlags.NonPublic)!.SetValue(options, true);

@@ -18,7 +18,7 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Hub, "watch.Next = Math.Max(watch.Next, first);", "watch.Next = first;")),
         Bug("watch from a future revision starts immediately",
             new Edit(Watch, "from > 0 ? from :", "from > 0 ? Math.Min(from, hub.Source.History.Revision + 1) :")),
-        Bug("watches not notified of an installed snapshot", new Edit(Store, "Watches.ReplaceSource(index.History, _compacted);", "")),
+        Bug("watches not notified of an installed snapshot", new Edit(Store, "ShowWatches();", "")),
         Bug("snapshot loses the change at the compacted revision",
             new Edit(Restore, "if (revision >= _compacted &&", "if (revision > _compacted &&")),
         Bug("watch silently skips compacted revisions",

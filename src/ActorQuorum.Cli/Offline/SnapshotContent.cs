@@ -19,7 +19,7 @@ internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long 
         var sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: true);
         if (reader.Header.HasReferences) return ReadWithValueFiles(path, sizeBytes);
-        var state = KeyValueRestore.ReadHead(reader);
+        var state = StateHead.Read(reader);
         reader.Skip();
         reader.Finish();
         var hash = new byte[SnapshotFormat.HashBytes];

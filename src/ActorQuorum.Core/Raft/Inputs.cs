@@ -75,6 +75,9 @@ internal sealed record SnapshotArrived(MemberId From, long Term, SnapshotMetadat
 {
     /// <summary>Whether the state machine cannot apply its next entry, and so needs the snapshot even if the log has its entries.</summary>
     public bool IsNeededToApply { get; init; }
+
+    /// <summary>Whether the state cannot be read, so that even a snapshot of the last applied entry is needed.</summary>
+    public bool IsStateDamaged { get; init; }
 }
 
 /// <summary>The snapshot that the core asked to install is durable, and the state machine has been restored from it.</summary>

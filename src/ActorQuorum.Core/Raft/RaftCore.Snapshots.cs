@@ -127,7 +127,8 @@ internal sealed partial class RaftCore
         Follow(arrived.Term, arrived.From);
         var metadata = arrived.Metadata;
         if (_installing is not null || _hasLostEntries) return;
-        if (_log.Matches(metadata.Index, metadata.Term) && !(arrived.IsNeededToApply && metadata.Index > AppliedIndex))
+        var isNeeded = arrived.IsStateDamaged ? metadata.Index >= AppliedIndex : arrived.IsNeededToApply && metadata.Index > AppliedIndex;
+        if (_log.Matches(metadata.Index, metadata.Term) && !isNeeded)
         {
             Commit(metadata.Index);
             AcknowledgeSnapshot(metadata);

@@ -52,13 +52,14 @@ internal sealed class EventSender(
         }
         catch (ValueUnavailableException failure) when (!_hasBegun)
         {
+            if (failure is { Problem: ValueProblem.Damaged, Value: null }) throw ValueReader.IndexDamaged(failure);
             return failure.Problem == ValueProblem.Gone ? false : throw new RpcException(new(StatusCode.DataLoss, Refusal.ValueLost.Error));
         }
         catch (Exception failure) when (_hasBegun && failure is ValueUnavailableException or QuorumException)
         {
             // No status can follow a part of a message. The client resumes its watch, and then learns the cause.
             if (failure is ValueUnavailableException { Problem: ValueProblem.Damaged })
-                encoder.Suspects = _piece.Select(item => item.Change).ToHashSet();
+                encoder.Suspects = _piece.Select(item => item.Change).ToHashSet<KeyVersion>(StoredValue.Identity);
             throw new StalledClientException($"the rest of its events cannot be read: {failure.Message}");
         }
         finally

@@ -8,7 +8,7 @@ internal sealed class StreamWatch(long id)
 {
     public const int MaxChanges = 1000;
 
-    private const int MaxListed = 1024;
+    public const int MaxListed = 1024;
     private const int MaxBatchValueBytes = 1 << 20;
 
     public long Id { get; } = id;
@@ -37,9 +37,9 @@ internal sealed class StreamWatch(long id)
     /// Like <see cref="Watch.Read"/>, but previous values count too, because they may have to be loaded from the disk. A batch exceeds
     /// <see cref="MaxBatchValueBytes"/> only if it is a single revision. Of a very large one, the list gets only the first changes.
     /// </summary>
-    public WatchState ReadBatch(List<KeyVersion> changes, long maxBytes)
+    public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, long maxBytes)
     {
-        var state = Changes.Read(changes, MaxChanges, maxBytes, MaxListed);
+        var state = await Changes.ReadAsync(changes, MaxChanges, maxBytes, MaxListed);
         var (sizeBytes, revisionStart) = (0L, 0);
         for (var i = 0; i < changes.Count; i++)
         {
@@ -54,7 +54,7 @@ internal sealed class StreamWatch(long id)
         return state;
     }
 
-    /// <summary>Returns all events of a batch from <see cref="ReadBatch"/>.</summary>
+    /// <summary>Returns all events of a batch from <see cref="ReadBatchAsync"/>.</summary>
     public IEnumerable<WatchEvent> GetEvents(List<KeyVersion> changes)
     {
         foreach (var change in changes.Count < MaxListed ? changes : Changes.ReadRevision(changes[0].ModRevision))

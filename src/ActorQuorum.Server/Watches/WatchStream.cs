@@ -127,6 +127,7 @@ internal sealed class WatchStream : IDisposable
         };
         var options = new WatchOptions(keys)
         {
+            SkipsPrevious = !request.PrevKv,
             SkipsPuts = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput),
             SkipsDeletes = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete),
         };
@@ -193,39 +194,44 @@ internal sealed class WatchStream : IDisposable
         if (watch.IsClosed) return;
         var next = watch.Changes.Next;
         if (_hub.Source.History.Revision - next > StreamWatch.MaxChanges) await YieldAsync();
-        var state = watch.ReadBatch(_changes, MaxBytes);
-        if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
-        if (state == WatchState.Compacted)
+        try
         {
-            await EndAsync(watch, watch.Changes.CompactedRevision);
-            return;
-        }
-
-        if (_changes.Count > 0)
-        {
-            watch.IsQuiet = false;
-            try
+            var state = await watch.ReadBatchAsync(_changes, MaxBytes);
+            if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
+            if (state == WatchState.Compacted)
             {
-                if (!await _sender.SendAsync(watch, Header(watch.Changes.Next - 1), watch.GetEvents(_changes)))
-                {
-                    (watch.Changes.Next, state) = (next, WatchState.Behind);
-                    ClearChanges();
-                    await _sender.WaitForMemoryAsync();
-                }
-            }
-            catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
-            {
-                await EndAsync(watch, reason: $"actorquorum: {tooLarge.Message}");
+                await EndAsync(watch, watch.Changes.CompactedRevision);
                 return;
             }
-            finally
-            {
-                ClearChanges();
-            }
-        }
 
-        if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
+            if (_changes.Count > 0 && !await (_changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendRevisionAsync(watch)))
+            {
+                (watch.Changes.Next, state) = (next, WatchState.Behind);
+                ClearChanges();
+                await _sender.WaitForMemoryAsync();
+            }
+
+            if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
+        }
+        catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
+        {
+            await EndAsync(watch, reason: $"actorquorum: {tooLarge.Message}");
+        }
+        finally
+        {
+            ClearChanges();
+        }
     }
+
+    private ValueTask<bool> SendAsync(StreamWatch watch)
+    {
+        watch.IsQuiet = false;
+        return _sender.SendAsync(watch, Header(watch.Changes.Next - 1), watch.GetEvents(_changes));
+    }
+
+    /// <summary>The changes of a very large revision are read while they are sent, possibly from index files.</summary>
+    private ValueTask<bool> SendRevisionAsync(StreamWatch watch) =>
+        _hub.Source.Older.IsEmpty ? SendAsync(watch) : new(_hub.Reader.RunBlockingAsync(() => SendAsync(watch).AsTask()));
 
     /// <summary>Lets other work run first. Watches that scan a long history would otherwise delay heartbeats.</summary>
     private async Task YieldAsync()

@@ -87,7 +87,17 @@ internal sealed class SimulatedWatcher
     private void Read(Watch watch, bool mayHold = true)
     {
         _changes.Clear();
-        var state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
+        WatchState state;
+        try
+        {
+            state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
+        }
+        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Damaged)
+        {
+            _reconnectAt = _cluster.Now;
+            return;
+        }
+
         if (state == WatchState.Closed) return;
         if (state == WatchState.Compacted)
         {

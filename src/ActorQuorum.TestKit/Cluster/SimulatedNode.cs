@@ -27,6 +27,9 @@ public sealed partial class SimulatedNode
     /// <summary>A real node derives the size of its cache from the machine's memory, which must not affect a run.</summary>
     private const long DefaultCacheBytes = 1 << 20;
 
+    /// <summary>Keys stay in memory unless a test asks for index files, because only there can a test flip their bits.</summary>
+    private const long DefaultIndexMemoryBytes = 1L << 40;
+
     /// <summary>The simulated delay before a background thread matches changes against watches.</summary>
     private static readonly TimeSpan s_wakeDelay = TimeSpan.FromMicroseconds(100);
 
@@ -45,7 +48,14 @@ public sealed partial class SimulatedNode
         Number = number;
         _simulation = simulation;
         _network = network;
-        _options = options with { Log = options.Log with { CacheSizeBytes = options.Log.CacheSizeBytes ?? DefaultCacheBytes } };
+        _options = options with
+        {
+            Log = options.Log with
+            {
+                CacheSizeBytes = options.Log.CacheSizeBytes ?? DefaultCacheBytes,
+                IndexMemoryBytes = options.Log.IndexMemoryBytes ?? DefaultIndexMemoryBytes,
+            },
+        };
         _invariants = invariants;
         _logger = logger;
         Machine = new(simulation);

@@ -95,10 +95,10 @@ public sealed class SimulatedRequest
             Fail(QuorumError.TimedOut, failure.Message);
             return;
         }
-        catch (ValueUnavailableException failure) when (SlowReads is { } slow)
+        catch (ValueUnavailableException failure) when (SlowReads is not null || view.Index.HasFiles)
         {
-            slow.Check(_node, failure);
-            slow.Reached.SlowRequests++;
+            SlowReads?.Check(_node, failure);
+            SlowReads?.Reached.SlowRequests += 1;
             Submit(ReplyTo);
             return;
         }

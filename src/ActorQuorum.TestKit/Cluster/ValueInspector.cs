@@ -1,6 +1,10 @@
+using ActorQuorum.Actors.Storage;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -19,19 +23,16 @@ internal sealed class ValueInspector(SimulatedNode node)
     public bool WasDamaged => _damagedFiles.Count > 0;
 
     /// <summary>Whether the node may need a copy of a value from another member, now or after a restart.</summary>
-    public bool HasDamage => WasDamaged && (!node.IsRunning || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
+    public bool HasDamage => WasDamaged
+        && (!node.IsRunning || HasDamagedIndex || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
 
     /// <summary>The versions in the published state whose values are in files.</summary>
-    public IEnumerable<KeyVersion> Stored
-    {
-        get
-        {
-            foreach (var slot in node.Actors!.View.State.View.Index.All())
-                for (var version = slot.Newest; version is not null; version = version.Older)
-                    if (version.Reference is not null)
-                        yield return version;
-        }
-    }
+    public IEnumerable<KeyVersion> Stored => HasDamagedIndex
+        ? []
+        : node.Actors!.View.State.View.Index.Versions().Where(version => version.Reference is not null);
+
+    /// <summary>Whether a fault has damaged an index file of the published state.</summary>
+    public bool HasDamagedIndex => node.Actors!.View.State.View.Index.Older.Files.Any(IsDamaged);
 
     private IEnumerable<KeyVersion> Unreadable => Stored.Where(version => !IsReadable(Store!, version.Reference!.Value));
 
@@ -49,10 +50,13 @@ internal sealed class ValueInspector(SimulatedNode node)
         using var values = Open();
         using var file = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: false);
         var (reader, found) = (new ReferenceReader(file, values), (long?)null);
-        while (reader.References.StateBytes < references.StateBytes)
+        if ((references.Keys as FileList)?.Runs.Files.FirstOrDefault(IsDamaged) is { } index)
+            return ValueFiles.ToLocation(index.File.Number, 0);
+        foreach (var reference in ReadReferences(reader, references))
         {
-            reader.ReadRun(out var reference);
-            if (reference is not { } value || (values.Files.Open(value.Location, value.Length) && IsReadable(values, value))) continue;
+            if (reference is not { } value) continue;
+            value = value with { Location = values.Files.Healed.Resolve(value.Location) };
+            if (values.Files.Open(value.Location, value.Length) && IsReadable(values, value)) continue;
             if (!WasDamagedAt(value.Location)) return value.Location;
             found = value.Location;
         }
@@ -64,12 +68,16 @@ internal sealed class ValueInspector(SimulatedNode node)
     public string? FindProblem()
     {
         if (Store is not { } store) return null;
+        if (HasDamagedIndex) return $"{node.Name} has a damaged index file";
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
 
         // A compacted value that is kept for a slow watch cannot be healed, so its file stays.
         var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
+        var runs = node.Actors!.View.State.View.Index.Older;
+        if (runs.All.Length > IndexPace.MaxRuns) return $"{node.Name} has {runs.All.Length} index files";
+        kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
-        var usedBytes = Stored.Sum(version => version.ValueLength);
+        var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Index.Sizes.DiskBytes;
         return sizeBytes > (2 * usedBytes) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
             : null;
@@ -78,9 +86,36 @@ internal sealed class ValueInspector(SimulatedNode node)
     private static bool IsReadable(ValueStore store, ValueReference value) =>
         store.Files.Read(value.Location, value.Crc, new byte[value.Length]) is null;
 
+    private static IEnumerable<ValueReference?> ReadReferences(ReferenceReader reader, SnapshotReferences references)
+    {
+        if (references.Keys is not null)
+        {
+            var list = FileList.Read(reader, StateHead.Read(reader));
+            foreach (var version in list.Runs.Versions().Where(new ReadableVersions(list.Head.Compacted).Accept))
+                yield return version.Reference;
+        }
+
+        while (reader.References.StateBytes < references.StateBytes)
+        {
+            reader.ReadRun(out var reference);
+            yield return reference;
+        }
+    }
+
+    private bool IsDamaged(KeyFile run) => _damagedFiles.Contains(run.File.Number) && ReadChecksum(run) != run.Summary.Crc;
+
+    private uint ReadChecksum(KeyFile run)
+    {
+        var path = run.Store.Files.GetPath(run.File.Number, isIndex: true);
+        if (node.Disk.FilesUnder(node.ValueDirectory).All(file => file.Path != path)) return 0;
+        using var file = node.Disk.OpenRead(path);
+        var bytes = new byte[file.Length];
+        return Crc32C.Append(0, bytes.AsSpan(0, file.Read(0, bytes)));
+    }
+
     private long? FindUnreadable() => Unreadable.FirstOrDefault(IsInUse)?.Reference!.Value.Location;
 
     private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
         && (version.ModRevision > view.Compacted
-            || (view.Index.TryFind(version.Key, view.Compacted, out var oldest) && oldest.Newest == version));
+            || (view.Index.TryFind(version.Key, view.Compacted, out var oldest) && version.IsSame(oldest.Newest)));
 }

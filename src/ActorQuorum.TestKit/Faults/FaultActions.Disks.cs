@@ -40,7 +40,8 @@ internal sealed partial class FaultActions
     private void InterruptReclaim(SimulatedNode node, TimeSpan deadline, TimeSpan duration)
     {
         if (cluster.Now >= deadline || node.Values.Store is not { } store) return;
-        if (!store.Files.All.Any(file => file.State == ValueFileState.Retired))
+        var writesIndex = store.Files.Indexes.Any(file => file.State == ValueFileState.Open);
+        if (!writesIndex && !store.Files.All.Any(file => file.State == ValueFileState.Retired))
         {
             after(ReclaimPollPeriod, () => InterruptReclaim(node, deadline, duration));
             return;

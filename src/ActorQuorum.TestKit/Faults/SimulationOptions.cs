@@ -47,6 +47,9 @@ public sealed record SimulationOptions
     /// <summary>Whether the limits are so small that values move to files. Null chooses this for a third of the seeds.</summary>
     internal bool? ValueFiles { get; init; }
 
+    /// <summary>Whether the keys of a run with value files and snapshots move to files too. Null chooses this for half of them.</summary>
+    internal bool? IndexFiles { get; init; }
+
     /// <summary>Returns a node's election priority, given its name. Null gives all nodes the default.</summary>
     internal Func<string, int>? Priorities { get; init; }
 

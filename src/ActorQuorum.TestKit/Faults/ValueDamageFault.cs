@@ -6,7 +6,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Faults;
 
-/// <summary>Damages the value files of a running or a stopped node, while all other members have intact copies.</summary>
+/// <summary>Damages the value files or index files of a running or a stopped node, while all other members have intact copies.</summary>
 internal sealed class ValueDamageFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
 {
@@ -17,6 +17,8 @@ internal sealed class ValueDamageFault(
     private const string Value = "a value that is too large to stay in memory";
 
     private static readonly TimeSpan s_writeTime = TimeSpan.FromSeconds(1);
+
+    private bool _includesIndex;
 
     public void Begin(TimeSpan duration)
     {
@@ -59,9 +61,11 @@ internal sealed class ValueDamageFault(
         var isStopped = random.Below(2) == 0;
         var flipsBits = random.Below(2) == 0;
         if (flipsBits) FlipBits();
+        if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.Below(3) == 0)
+            FlipBit(indexes[(int)random.Below(indexes.Length)].File);
         if (!isStopped)
         {
-            if (!flipsBits) Truncate(ListFiles().SkipLast(1));
+            if (!flipsBits) Truncate(ListFiles().SkipLast(1).Where(IsComplete));
             return;
         }
 
@@ -71,7 +75,20 @@ internal sealed class ValueDamageFault(
         after(duration, () => actions.StartNode(node));
     }
 
-    private IReadOnlyList<(string Path, int Length)> ListFiles() => node.Disk.FilesUnder(node.ValueDirectory);
+    private List<(string Path, int Length)> ListFiles() =>
+        [.. node.Disk.FilesUnder(node.ValueDirectory).Where(file => _includesIndex || Path.GetExtension(file.Path) == ValueFiles.Suffix)];
+
+    private bool IsComplete((string Path, int Length) file) => !node.View.Index.HasFiles
+        || node.Values.Store!.Files.Find(ValueFiles.ParseNumber(Path.GetFileName(file.Path))!.Value) is { Writing: null };
+
+    private void FlipBit(ValueFile index)
+    {
+        _includesIndex = true;
+        var (path, length) = ListFiles().Find(file => file.Path == node.Values.Store!.Files.GetPath(index.Number));
+        if (length == 0) return;
+        node.Disk.FlipBit(path, random.Below(length), (int)random.Below(8));
+        Record(path);
+    }
 
     /// <summary>Half of the faults choose among the newest values, because the clients read only those.</summary>
     private void FlipBits()

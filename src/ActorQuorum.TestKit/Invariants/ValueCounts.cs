@@ -6,6 +6,9 @@ internal sealed record ValueCounts
     /// <summary>Snapshots with references that were checked.</summary>
     public long SnapshotsWithReferences { get; set; }
 
+    /// <summary>Those of them that list index files.</summary>
+    public long FileLists { get; set; }
+
     /// <summary>Transfers that began while the sender had a snapshot with references.</summary>
     public long ExpandedTransfers { get; set; }
 
@@ -39,6 +42,7 @@ internal sealed record ValueCounts
     public void Add(ValueCounts other)
     {
         SnapshotsWithReferences += other.SnapshotsWithReferences;
+        FileLists += other.FileLists;
         ExpandedTransfers += other.ExpandedTransfers;
         EntriesReadToApply += other.EntriesReadToApply;
         EntriesReadForFollowers += other.EntriesReadForFollowers;

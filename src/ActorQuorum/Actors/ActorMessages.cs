@@ -54,6 +54,12 @@ internal sealed record ApplyMore
     public static ApplyMore Instance { get; } = new();
 }
 
+/// <summary>Background work on the index files has taken a step.</summary>
+internal sealed record IndexAdvanced
+{
+    public static IndexAdvanced Instance { get; } = new();
+}
+
 /// <summary>A snapshot was written or abandoned.</summary>
 internal sealed record SnapshotEnded(TimeSpan Duration);
 

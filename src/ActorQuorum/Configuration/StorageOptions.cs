@@ -21,7 +21,8 @@ public sealed record StorageOptions
 
     /// <summary>
     /// The memory that the key-value store can use before puts are refused (<c>storage.quota</c>). Values on the disk do not count. Null
-    /// means two fifths of the memory available to the process, or a quarter for a node without a disk.
+    /// means two fifths of the memory available to the process, or a quarter for a node without a disk. Keys in index files count
+    /// only if the quota is not null.
     /// </summary>
     public long? QuotaBytes { get; init; }
 
@@ -37,7 +38,13 @@ public sealed record StorageOptions
     /// </summary>
     public long? CacheSizeBytes { get; init; }
 
-    /// <summary>The bytes per second for reclaiming space, and separately for checking values (<c>storage.maintenance-rate</c>).</summary>
+    /// <summary>
+    /// The memory for recent changes to keys (<c>storage.index-memory</c>). Older ones are in index files. Null means a 32nd of the memory
+    /// available to the process, but at most 32 MiB.
+    /// </summary>
+    public long? IndexMemoryBytes { get; init; }
+
+    /// <summary>The bytes per second for merging and reclaiming, and separately for checks (<c>storage.maintenance-rate</c>).</summary>
     public long MaintenanceRateBytes { get; init; } = 32L << 20;
 
     /// <summary>How often the members compare and repair their states (<c>storage.check-interval</c>). Null disables the check.</summary>
@@ -77,6 +84,11 @@ public sealed record StorageOptions
 
     /// <summary>How far the commands that are in the log together can take the store beyond its quota.</summary>
     internal long GetOvershootBytes() => OvershootBytes ?? AvailableBytes / 32;
+
+    /// <summary>The size of a block in an index file. Only tests and the simulator change it.</summary>
+    internal int IndexBlockBytes { get; init; } = 2 << 10;
+
+    internal long GetIndexMemoryBytes() => IndexMemoryBytes ?? Math.Min(AvailableBytes / 32, 32 << 20);
 
     internal long GetCacheBytes() => CacheSizeBytes ?? Math.Min(AvailableBytes / 16, 128 << 20);
 }

@@ -1,7 +1,9 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.DataDirectories;
 
@@ -28,12 +30,19 @@ internal sealed class BackupFile : IDisposable
     /// <summary>Takes ownership of the file. Because it was copied from elsewhere, its hash is verified too.</summary>
     /// <exception cref="SnapshotDamagedException">The file is damaged.</exception>
     /// <exception cref="SnapshotRefusedException">The file refers to value files that are missing or damaged.</exception>
-    public static BackupFile Read(IFileSystem files, IFile file, string path, int inlineBytes)
+    /// <remarks>
+    /// The keys of a file above <paramref name="maxLoadedBytes"/> go to index files instead, if its feature level has them. They are
+    /// written to the store from <paramref name="openScratch"/>, after the file has been verified.
+    /// </remarks>
+    public static BackupFile Read(
+        IFileSystem files, IFile file, string path, int inlineBytes, long maxLoadedBytes = long.MaxValue,
+        Func<ValueStore>? openScratch = null)
     {
         var backup = new BackupFile(new(file, path, withHash: true));
         try
         {
             if (backup.Header.HasReferences) backup.ReadWithValueFiles(files, path);
+            else if (file.Length > maxLoadedBytes && HasIndexFiles(file, path)) backup.ReadIntoFiles(file, path, openScratch!);
             else backup.ReadInPlace(file, path, inlineBytes);
             file.Read(file.Length - backup.Hash.Length, backup.Hash);
             return backup;
@@ -49,6 +58,21 @@ internal sealed class BackupFile : IDisposable
     {
         _values?.Dispose();
         _reader.Dispose();
+    }
+
+    private static bool HasIndexFiles(IFile file, string path) =>
+        StateHead.Read(new SnapshotReader(file, path, withHash: false)).Level >= FeatureLevel.IndexFiles;
+
+    private void ReadIntoFiles(IFile file, string path, Func<ValueStore> openScratch)
+    {
+        _reader.Skip();
+        _reader.Finish();
+        _values = openScratch();
+        var (state, restore) = (new SnapshotReader(file, path, withHash: false), Store.BeginRestore(current: null));
+        var head = StateHead.Read(state);
+        restore.Read(state, head, new(_values, new(_values, _values.RequireRoom), head, earlier: null));
+        state.Finish();
+        restore.Install();
     }
 
     private void ReadInPlace(IFile file, string path, int inlineBytes)
@@ -68,17 +92,14 @@ internal sealed class BackupFile : IDisposable
         var restore = Store.BeginRestore();
         _ = SnapshotFile.ReadState(_reader, restore, _values, notes: []);
         restore.Install();
-        foreach (var slot in Store.View.Index.All())
-        {
-            for (var version = slot.Newest; version is not null; version = version.Older)
-            {
-                if (version.Reference is not { } reference || IsIntact(reference)) continue;
-                throw new SnapshotRefusedException(
-                    path,
-                    $"it is a node's own snapshot, and its value in {_values.Files.Describe(reference.Location)} is missing or damaged. "
-                    + Advice);
-            }
-        }
+        var index = Store.View.Index;
+        var damaged = index.Older.FindDamaged() is { } file ? $"index file {file}"
+            : index.Versions().Where(new ReadableVersions(Store.Compacted).Accept).Select(version => version.Reference)
+                .FirstOrDefault(value => value is { } stored && !IsIntact(stored))
+                is { } reference ? $"value in {_values.Files.Describe(reference.Location)}"
+            : null;
+        if (damaged is not null)
+            throw new SnapshotRefusedException(path, $"it is a node's own snapshot, and its {damaged} is missing or damaged. {Advice}");
     }
 
     private bool IsIntact(ValueReference value) =>

@@ -41,6 +41,9 @@ internal static class DataDirectoryReset
         });
     }
 
+    public static DataDirectoryException DiskIsFull(string root, IOException failure) => new(
+        $"The disk is full: {root} has no room for the node's new files. Free some space, and try again. Nothing was changed.", failure);
+
     /// <summary>Deletes an incomplete era, to free its space. It ignores errors, because the first error is the one to report.</summary>
     public static void Abandon(IFileSystem files, string root, int era)
     {
@@ -63,9 +66,7 @@ internal static class DataDirectoryReset
         {
             Abandon(files, root, identity.Era);
             if (failure is not DiskFullException) throw;
-            throw new DataDirectoryException(
-                $"The disk is full: {root} has no room for the node's new files. Free some space, and try again. Nothing was changed.",
-                failure);
+            throw DiskIsFull(root, failure);
         }
 
         DataDirectory.BeginEra(files, root, identity);

@@ -19,6 +19,8 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
     /// <param name="fileBytes">The size of new value files.</param>
     public void Write(KeyValueStore machine, SnapshotHeader head, ValueFiles? inherited, long fileBytes)
     {
+        // Index files never change, so they are taken over together with the value files that they refer to.
+        inherited ??= machine.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
         head = head with { HasReferences = inherited is not null || (machine.Level >= FeatureLevel.ValueFiles && HasLargeValues(machine)) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
@@ -26,7 +28,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         if (inherited is not null) Inherit(inherited, values.Files);
         long sizeBytes;
         using (var writer = snapshots.Begin(head))
-        using (var capture = machine.Capture())
+        using (var capture = machine.CaptureOwn())
         {
             var references = head.HasReferences ? new ReferenceWriter(writer) : null;
             ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
@@ -41,23 +43,17 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         snapshots.Commit(head, snapshots.GetTempPath(head.Index), sizeBytes);
     }
 
-    private static bool HasLargeValues(KeyValueStore machine)
-    {
-        foreach (var slot in machine.View.Index.All())
-            for (var version = slot.Newest; version is not null; version = version.Older)
-                if (version.Reference is not null)
-                    return true;
-        return false;
-    }
+    private static bool HasLargeValues(KeyValueStore machine) => machine.View.Index.Versions().Any(value => value.Reference is not null);
 
-    /// <summary>Both eras can use a linked file, because no file is changed after its node has stopped.</summary>
+    /// <summary>Both eras can use a linked file, because no file is changed after its node has stopped. A backup is copied.</summary>
     private void Inherit(ValueFiles from, ValueFiles to)
     {
         files.CreateDirectory(_valueDirectory);
-        foreach (var file in from.All.Where(file => !file.IsMissing))
+        foreach (var file in from.All.Concat(from.Indexes).Where(file => !file.IsMissing))
         {
-            var (existing, added) = (from.GetPath(file.Number), to.GetPath(file.Number));
-            if (!files.TryLink(existing, added)) Copy(existing, added);
+            var (existing, added) = (from.GetPath(file.Number), to.GetPath(file.Number, file.IsIndex));
+            var isOwn = Path.GetDirectoryName(Path.GetDirectoryName(existing)) == Path.GetDirectoryName(_valueDirectory);
+            if (!isOwn || !files.TryLink(existing, added)) Copy(existing, added);
         }
 
         files.FlushDirectory(_valueDirectory);

@@ -113,6 +113,8 @@ internal sealed class LiveStorage : IDisposable
             BatchBytes = options.ValueBatchBytes,
             FileBytes = options.SegmentSizeBytes,
             CacheBytes = options.GetCacheBytes(),
+            IndexMemoryBytes = options.GetIndexMemoryBytes(),
+            BlockBytes = options.IndexBlockBytes,
             ReserveBytes = options.ReserveBytes / 2,
         });
         var snapshots = new SnapshotFiles(files, directory.SnapshotDirectory, identity.ClusterId, values);

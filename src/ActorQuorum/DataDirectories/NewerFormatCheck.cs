@@ -28,7 +28,7 @@ internal static class NewerFormatCheck
         try
         {
             using var reader = new SnapshotReader(files.OpenRead(path), path, withHash: false);
-            _ = KeyValueRestore.ReadHead(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
+            _ = StateHead.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
         }
         catch (SnapshotDamagedException)
         {

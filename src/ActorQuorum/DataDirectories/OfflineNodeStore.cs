@@ -181,6 +181,8 @@ internal sealed class OfflineNodeStore : IDisposable
         /// <summary>Reads all values of the snapshot, and returns the keys that have damaged ones.</summary>
         public List<LostKey> FindLostKeys()
         {
+            if (Snapshot.View.Index.Older.FindDamaged() is { } damaged)
+                throw new DataDirectoryException($"The index file {damaged} is damaged. Choose another member, or restore a backup.");
             var (view, scan, lost) = (Snapshot.View, new ValueScan(), new List<StoredValue>());
             scan.Advance(view.Index, long.MaxValue, (version, _) =>
             {
@@ -190,7 +192,7 @@ internal sealed class OfflineNodeStore : IDisposable
                 }
                 catch (ValueUnavailableException)
                 {
-                    lost.Add(version);
+                    if (LostKey.IsInUse(view, version)) lost.Add(version);
                 }
 
                 return 0;

@@ -7,6 +7,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
@@ -35,9 +36,10 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     public (SnapshotHeader Head, IdentityFile Identity) RestoreAlone(
         IFile snapshot, string path, Func<ulong> newClusterId, DateTimeOffset now)
     {
-        using var backup = BackupFile.Read(files, snapshot, path, options.Log.InlineBytes);
+        using var directory = new Target(files, options);
+        using var backup = directory.Read(snapshot, path);
         var (head, machine) = (backup.Header, backup.Store);
-        using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+        directory.Lock();
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
         var stored = new OfflineNodeStore.StoredState(machine, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
         WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
@@ -52,16 +54,20 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// </summary>
     public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
     {
-        using var backup = BackupFile.Read(files, snapshot, path, options.Log.InlineBytes);
+        using var directory = new Target(files, options);
+        using var backup = directory.Read(snapshot, path);
         var (head, machine, hash) = (backup.Header, backup.Store, backup.Hash);
         machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
-        return (head, WriteSeed(machine, head.Index, numbers.Term.ApplyTo(head.Term), numbers.Revision, hash, head.Created));
+        return (head, WriteSeed(directory, machine, head.Index, numbers.Term.ApplyTo(head.Term), numbers.Revision, hash, head.Created));
     }
 
     /// <summary>Makes the node a founder of a new cluster of all configured members. As in etcd, the revision stays.</summary>
-    public IdentityFile RestoreFounder(EtcdSnapshot snapshot) =>
-        WriteSeed(snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
+    public IdentityFile RestoreFounder(EtcdSnapshot snapshot)
+    {
+        using var directory = new Target(files, options);
+        return WriteSeed(directory, snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
+    }
 
     /// <summary>Returns a warning if the restored node lacks the disk space for its first start, or null.</summary>
     public string? FindSpaceWarning()
@@ -85,14 +91,15 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// Writes the state as a seed (docs/internals/protocols.md, "Found a cluster on restored data"). The cluster id is a hash of the
     /// members' names, the file and the resulting state, so only nodes that agree on all three can found a cluster together.
     /// </summary>
-    private IdentityFile WriteSeed(KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
+    private IdentityFile WriteSeed(
+        Target directory, KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
     {
         // The only possible refusal is that the store is already compacted at its revision.
         foreach (var command in Change.ToCommands(machine.Revision, skip)) machine.Apply(index, command);
         var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(machine.View)}";
         var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
         var durable = After(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
-        using var directoryLock = DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+        directory.Lock();
         WriteOrRemove(identity, () => DataDirectoryReset.Begin(
             files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, machine, durable, created));
         return identity;
@@ -118,4 +125,46 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         {
             Era = Era, ConfiguredClusterId = _configured.ClusterId,
         };
+
+    /// <summary>The new directory. It is locked before the first write. A large backup is unpacked in a folder of its own.</summary>
+    private sealed class Target(IFileSystem files, NodeOptions options) : IDisposable
+    {
+        private IDisposable? _lock;
+        private bool _hasScratch;
+
+        private string Scratch => Path.Combine(options.DataDirectory, "unpacked");
+
+        public void Lock() => _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+
+        public BackupFile Read(IFile snapshot, string path)
+        {
+            try
+            {
+                var maxLoadedBytes = options.Log.GetIndexMemoryBytes() / KeyValueStore.SmallIndexDivisor;
+                return BackupFile.Read(files, snapshot, path, options.Log.InlineBytes, maxLoadedBytes, OpenScratch);
+            }
+            catch (DiskFullException full)
+            {
+                throw DataDirectoryReset.DiskIsFull(options.DataDirectory, full);
+            }
+        }
+
+        public void Dispose()
+        {
+            if (_hasScratch) EraDirectories.DeleteFiles(files, Scratch);
+            _lock?.Dispose();
+        }
+
+        private ValueStore OpenScratch()
+        {
+            Lock();
+            _hasScratch = true;
+            EraDirectories.DeleteFiles(files, Scratch);
+            var log = options.Log;
+            return new(files, Scratch, new()
+            {
+                InlineBytes = log.InlineBytes, FileBytes = log.SegmentSizeBytes, IndexMemoryBytes = log.GetIndexMemoryBytes(),
+            });
+        }
+    }
 }

@@ -37,7 +37,7 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
         var (blockedIndex, blocking) = (Values!.Damaged.Lost.BlockedIndex, (Values.Blocking as KeyVersion)?.Key);
         if (blockedIndex > 0 && blocking is not null)
         {
-            var needed = chosen.Find(key => key.Version.Key == blocking) ?? throw Refused(
+            var needed = chosen.Find(key => key.Version.HasKey(blocking)) ?? throw Refused(
                 $"{setup.Name} applies no more writes until the key {LostKey.GetName(blocking)} is given up; name that key too");
             chosen = [needed, .. chosen.Where(key => key != needed)];
         }

@@ -66,6 +66,10 @@ public sealed partial class QuorumNode
             cancellationToken.ThrowIfCancellationRequested();
             return await _instance.AskAsync(new(RequestKind.Command, command, cancellationToken)).ConfigureAwait(false);
         }
+        catch (ValueUnavailableException failure)
+        {
+            throw failure.Problem == ValueProblem.Damaged ? ValueReader.IndexDamaged(failure) : TooManyExpensiveRequests();
+        }
         finally
         {
             _expensiveWriteSlot.Release();

@@ -45,7 +45,18 @@ public sealed partial class QuorumNode
     private async ValueTask<CommandResult> EstimateAndProposeAsync(LocalCall call)
     {
         using var permit = Admit(call.Payload, call.CancellationToken);
-        return _instance.Actors.View.State.View.IsExpensiveWrite(call.Payload)
+        var view = _instance.Actors.View.State.View;
+        bool isExpensive;
+        using (DiskReads.Forbid()) isExpensive = view.IsExpensiveWrite(call.Payload);
+
+        // The first estimate also ends at a block of the index that is not cached.
+        if (isExpensive && view.Index.HasFiles)
+        {
+            isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, call.CancellationToken)
+                .ConfigureAwait(false);
+        }
+
+        return isExpensive
             ? await ProposeExpensiveAsync(call.Payload, call.CancellationToken).ConfigureAwait(false)
             : await _instance.AskAsync(call).ConfigureAwait(false);
     }

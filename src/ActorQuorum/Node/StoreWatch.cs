@@ -28,7 +28,7 @@ internal static class StoreWatch
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var state = watch.Read(changes, MaxChanges, MaxBytes);
+            var state = await watch.ReadAsync(changes, MaxChanges, MaxBytes).AsTask().AnyContext();
             if (state == WatchState.Compacted) throw Compacted(watch);
             if (state == WatchState.Closed)
                 throw new QuorumException(QuorumError.Stopped, "the node has stopped; resume the watch on another node");

@@ -26,8 +26,11 @@ internal static class FeatureLevel
     /// <summary>The first level at which a session remembers a result that came from an idempotency key.</summary>
     public const int KeyedRepeats = 6;
 
+    /// <summary>The first level at which keys move to index files, and a transfer can leave out what the follower has.</summary>
+    public const int IndexFiles = 7;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 6;
+    public const int Current = 7;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

@@ -18,6 +18,9 @@ internal enum ProblemKind
 
     DescriptorsNearlyUsed = 5,
 
+    /// <summary>An index file cannot be read.</summary>
+    DamagedIndex = 6,
+
     /// <summary>The node replays its log, or catches up for the first time since its start.</summary>
     Starting = 20,
 
@@ -98,6 +101,7 @@ internal sealed class ProblemBoard(MemberId self = default)
 
     private MemberProblem ToPublic(NodeProblem problem) => new(self, problem.Kind.ToName(), problem.Description, problem.Remedy)
     {
-        IsWarning = problem.Kind is not (ProblemKind.LostValues or ProblemKind.CannotCatchUp or ProblemKind.Starting),
+        IsWarning = problem.Kind
+            is not (ProblemKind.LostValues or ProblemKind.DamagedIndex or ProblemKind.CannotCatchUp or ProblemKind.Starting),
     };
 }

@@ -57,6 +57,9 @@ internal sealed class Replica(
     /// <summary>The last index of the replay. It falls if a leader replaces the end of the recovered log.</summary>
     public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
 
+    /// <summary>Whether the published state needs an index file that cannot be read.</summary>
+    public bool IsIndexDamaged => View.State.View.Index.Older.Damaged is not null;
+
     /// <summary>Null if there is no disk.</summary>
     public DiskGauge? Disk
     {
@@ -94,6 +97,9 @@ internal sealed class Replica(
 
     /// <summary>The logger for roles, votes and replication.</summary>
     public ILogger ElectionLogger { get; } = getLogger("ActorQuorum.Election");
+
+    public bool ReportsDamagedIndex(MemberId member) =>
+        View.Problems.Published.Any(problem => problem.Member == member && problem.Is(ProblemKind.DamagedIndex));
 
     public string NameOf(MemberId member) => View.NameOf(member);
 

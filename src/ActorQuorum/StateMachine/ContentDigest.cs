@@ -17,8 +17,6 @@ internal static class ContentDigest
     /// </summary>
     public const uint Format = 3;
 
-    private const int MinBytes = 100;
-
     /// <summary>Returns a digest of everything in <paramref name="view"/>, in hexadecimal.</summary>
     public static string Compute(KeyValueView view)
     {
@@ -32,16 +30,13 @@ internal static class ContentDigest
             Add(hash, gap.After);
         }
 
-        foreach (var slot in view.Index.All())
-        {
-            Add(hash, slot, view.Compacted);
-        }
+        new KeyHasher(hash, view.Compacted).AddAll(view.Index.Versions());
 
         foreach (var lease in view.Index.Leases.All)
         {
             Add(hash, lease.Id);
             Add(hash, lease.TtlSeconds);
-            Add(hash, lease.Keys.Count);
+            Add(hash, lease.KeyCount);
             if (lease.RemainingMilliseconds > 0) Add(hash, lease.RemainingMilliseconds);
         }
 
@@ -64,64 +59,64 @@ internal static class ContentDigest
     public static uint Compute(KeyIndexRoot index, long revision, long compacted, Action<long>? onHashed = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        foreach (var slot in index.All())
-        {
-            Add(hash, slot, compacted, revision, onHashed: onHashed);
-            onHashed?.Invoke(MinBytes + slot.Key.Length);
-        }
+        new KeyHasher(hash, compacted, revision).AddAll(index.Versions(), onHashed);
 
         return BinaryPrimitives.ReadUInt32LittleEndian(hash.GetHashAndReset());
     }
 
-    /// <summary>Hashes a key and its readable versions up to a revision. Returns the approximate number of bytes hashed.</summary>
-    /// <remarks>With <paramref name="usesChecksums"/>, it hashes the checksum of each value, and so does not read the disk.</remarks>
-    public static long Add(
-        IncrementalHash hash, IndexSlot slot, long compacted, long revision = long.MaxValue, bool usesChecksums = false,
-        Action<long>? onHashed = null)
+    public static void Add(IncrementalHash hash, params ReadOnlySpan<long> numbers)
     {
-        var bytes = (long)MinBytes;
-        var newest = slot.Newest;
-        while (newest is not null && newest.ModRevision > revision)
+        Span<byte> bytes = stackalloc byte[sizeof(long) * numbers.Length];
+        for (var i = 0; i < numbers.Length; i++) BinaryPrimitives.WriteInt64LittleEndian(bytes[(sizeof(long) * i)..], numbers[i]);
+        hash.AppendData(bytes);
+    }
+}
+
+/// <summary>Hashes keys and their readable versions up to a revision.</summary>
+internal sealed class KeyHasher(IncrementalHash hash, long compacted, long revision = long.MaxValue)
+{
+    private const int MinBytes = 100;
+
+    private readonly ReadableVersions _readable = new(compacted, revision);
+    private bool _hasKey;
+
+    /// <summary>Whether it hashes the checksum of each value, and so does not read the value files.</summary>
+    public bool UsesChecksums { get; init; }
+
+    public void AddAll(IEnumerable<KeyVersion> versions, Action<long>? onHashed = null)
+    {
+        foreach (var version in versions)
         {
-            newest = newest.Older;
+            var bytes = Add(version);
+            onHashed?.Invoke(bytes);
         }
 
-        if (newest is null || !IsReadable(newest, compacted))
-        {
-            return bytes;
-        }
-
-        Add(hash, slot.Key.Length);
-        hash.AppendData(slot.Key);
-        for (var version = newest; version is not null && IsReadable(version, compacted); version = version.Older)
-        {
-            Add(hash, version.ModRevision);
-            Add(hash, version.CreateRevision);
-            Add(hash, version.Version);
-            Add(hash, version.Lease);
-            Add(hash, version.ValueLength);
-            if (usesChecksums) Add(hash, version.Crc);
-            else hash.AppendData(version.Read(keeps: false).Span);
-            bytes += MinBytes + (usesChecksums && version.Reference is not null ? 0 : version.ValueLength);
-            onHashed?.Invoke(MinBytes + version.ValueLength);
-            if (version.ModRevision <= compacted)
-            {
-                break;
-            }
-        }
-
-        // Zero marks the end of the versions, because no version has that revision.
-        Add(hash, 0);
-        return bytes;
+        EndKey();
     }
 
-    // A tombstone below the compacted revision is skipped, because to a reader it is the same as a key that never existed.
-    private static bool IsReadable(KeyVersion version, long compacted) => version.IsLive || version.ModRevision >= compacted;
-
-    private static void Add(IncrementalHash hash, long number)
+    /// <summary>Adds the next version of the index, and returns the approximate number of bytes hashed.</summary>
+    public long Add(KeyVersion version)
     {
-        Span<byte> bytes = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(bytes, number);
-        hash.AppendData(bytes);
+        if (!_readable.Accept(version)) return MinBytes;
+        if (_readable.IsNewKey)
+        {
+            EndKey();
+            ContentDigest.Add(hash, version.Key.Length);
+            hash.AppendData(version.Key);
+            _hasKey = true;
+        }
+
+        ContentDigest.Add(hash, version.ModRevision, version.CreateRevision, version.Version, version.Lease, version.ValueLength);
+        if (UsesChecksums) ContentDigest.Add(hash, version.Crc);
+        else hash.AppendData(version.Read(keeps: false).Span);
+        return MinBytes + (_readable.IsNewKey ? MinBytes + version.Key.Length : 0)
+            + (UsesChecksums && version.Reference is not null ? 0 : version.ValueLength);
+    }
+
+    /// <summary>Zero marks the end of a key's versions, because no version has that revision.</summary>
+    public void EndKey()
+    {
+        if (_hasKey) ContentDigest.Add(hash, 0);
+        _hasKey = false;
     }
 }

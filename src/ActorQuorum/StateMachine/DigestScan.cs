@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine;
 
@@ -12,33 +13,44 @@ namespace ActorQuorum.StateMachine;
 internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly IEnumerator<IndexSlot> _keys = view.Index.All().GetEnumerator();
+    private readonly IEnumerator<KeyVersion> _keys = view.Index.Versions().GetEnumerator();
+    private readonly IDisposable? _pin = view.Index.Older.Pin();
+    private bool _hasFailed;
 
     public long HashedBytes { get; private set; }
+
+    private KeyHasher Hasher => field ??= new(_hash, view.Compacted, revision) { UsesChecksums = true };
 
     /// <summary>Hashes the next batch of keys. Returns false when all keys have been hashed.</summary>
     public bool Advance(long budgetBytes)
     {
-        for (var end = HashedBytes + budgetBytes; HashedBytes < end;)
+        try
         {
-            if (!_keys.MoveNext()) return false;
-            HashedBytes += ContentDigest.Add(_hash, _keys.Current, view.Compacted, revision, usesChecksums: true);
+            for (var end = HashedBytes + budgetBytes; HashedBytes < end; HashedBytes += Hasher.Add(_keys.Current))
+                if (!_keys.MoveNext())
+                    return false;
+        }
+        catch (ValueUnavailableException)
+        {
+            _hasFailed = true;
         }
 
-        return true;
+        return !_hasFailed;
     }
 
-    /// <summary>Returns the hash, or null if a compaction dropped versions in the meantime.</summary>
+    /// <summary>Returns the hash, or null if a compaction dropped versions in the meantime, or an index file could not be read.</summary>
     public ulong? Finish()
     {
+        Hasher.EndKey();
         _hash.AppendData(view.Auth.Encode());
         var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.Seal;
-        return view.WasCompactedSince ? null : hash;
+        return _hasFailed || (view.WasCompactedSince && !view.Index.HasFiles) ? null : hash;
     }
 
     public void Dispose()
     {
         _hash.Dispose();
         _keys.Dispose();
+        _pin?.Dispose();
     }
 }

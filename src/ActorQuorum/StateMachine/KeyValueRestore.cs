@@ -1,5 +1,4 @@
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -10,143 +9,131 @@ namespace ActorQuorum.StateMachine;
 /// <summary>Restores a store from a snapshot that <see cref="KeyValueCapture"/> wrote, and checks that the data is consistent.</summary>
 internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) : IStateRestore
 {
-    /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = KeyValueCapture.FormatWithBcrypt;
-
     /// <summary>The first format with leases, users and alarms.</summary>
     private const byte FormatWithLeases = 2;
 
-    private readonly List<KeyVersion> _versions = [];
-    private readonly Dictionary<long, List<byte[]>> _keysByLease = [];
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
     private PastWrites _writes = new();
-    private bool _hasLeases;
-    private int _level;
-    private long _revision;
-    private long _compacted;
+    private StateHead _head;
+    private long _agreedIndex;
 
-    public readonly record struct Head(byte Format, int Level, long Revision, long Compacted, long Live);
+    private bool HasLeases => _head.Format >= FormatWithLeases;
 
-    public static Head ReadHead(ISnapshotSource source, int supportedLevel = FeatureLevel.Current)
+    public void Read(ISnapshotSource source) => Read(source, StateHead.Read(source, store.Commands.SupportedLevel), import: null);
+
+    /// <summary>Reads the state after its head. With an import, the keys go to index files.</summary>
+    public void Read(ISnapshotSource source, StateHead head, IndexImport? import)
     {
-        Span<byte> format = stackalloc byte[1];
-        source.Read(format);
-        if (format[0] == 0) throw source.Damaged("the state has format 0, which does not exist");
-        if (format[0] > NewestFormat)
-        {
-            throw source.Newer($"the state has format {format[0]}, but this release only reads formats 1 to {NewestFormat}");
-        }
-
-        var level = format[0] > KeyValueCapture.FormatWithoutLevel ? source.ReadNumber() : FeatureLevel.Initial;
-        if (level < FeatureLevel.Initial) throw source.Damaged($"the state has feature level {level}, which does not exist");
-        if (level > supportedLevel)
-            throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
-        if ((level == FeatureLevel.Initial && format[0] >= KeyValueCapture.FormatWithGaps)
-            || (level < FeatureLevel.LeaseTimes && format[0] >= KeyValueCapture.FormatWithLeaseTimes)
-            || (level < FeatureLevel.WriteSessions && format[0] >= KeyValueCapture.FormatWithWrites))
-            throw source.Damaged($"the state has format {format[0]}, which feature level {level} does not have");
-        var head = new Head(format[0], (int)level, source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
-        return head.Revision >= 1 && head.Compacted <= head.Revision && head.Live <= int.MaxValue
-            ? head
-            : throw source.Damaged($"revision {head.Revision}, compacted {head.Compacted} and {head.Live} keys are inconsistent");
-    }
-
-    public void Read(ISnapshotSource source)
-    {
-        var head = ReadHead(source, store.Commands.SupportedLevel);
-        (_level, _revision, _compacted, _hasLeases) = (head.Level, head.Revision, head.Compacted, head.Format >= FormatWithLeases);
-        var gaps = head.Format >= KeyValueCapture.FormatWithGaps ? RevisionGaps.ReadFrom(source, _revision, _compacted) : RevisionGaps.None;
-        var builder = new KeyIndexBuilder(values.MinDiskBytes);
-        byte[]? previous = null;
-        while (source.ReadNumber() is > 0 and var lengthPlusOne)
-        {
-            var key = source.ReadBytes(lengthPlusOne - 1, "a key");
-            if (previous is not null && key.AsSpan().SequenceCompareTo(previous) <= 0)
-            {
-                throw source.Damaged("its keys are not in ascending order");
-            }
-
-            var known = values.FindCurrent(key);
-            var newest = ReadVersions(source, key = known?.Key ?? key, known);
-            builder.Add(previous = key, newest);
-            if (newest.Lease == 0) continue;
-            if (!_keysByLease.TryGetValue(newest.Lease, out var keys)) _keysByLease[newest.Lease] = keys = [];
-            keys.Add(key);
-        }
-
-        if (builder.Live != head.Live)
-        {
-            throw source.Damaged($"{builder.Live} keys are live, but the header says {head.Live}");
-        }
-
-        var leases = _hasLeases ? ReadLeases(source, head.Format) : LeaseTable.Restored([]);
-        if (_hasLeases)
+        _head = head;
+        if (head.Since > 0 && import?.HasUpTo(head.Since.Value) != true)
+            throw source.Damaged($"it has only the changes after revision {head.Since}");
+        var index = head.HasFileList ? ToIndex(source, FileList.Read(source, head))
+            : import is null ? ReadIntoMemory(source)
+            : ToIndex(source, ReadIntoFiles(source, import));
+        if (HasLeases)
         {
             _auth = AuthState.ReadFrom(source);
             _alarms = AlarmSet.ReadFrom(source);
         }
 
-        var hasWrites = head.Format < KeyValueCapture.FormatWithBcrypt
-            ? head.Format == KeyValueCapture.FormatWithWrites
+        var hasWrites = head.Format < StateHead.FormatWithBcrypt
+            ? head.Format == StateHead.FormatWithWrites
             : source.ReadNumber() != 0;
         if (hasWrites) _writes = PastWrites.ReadFrom(source);
-        var history = new KeyHistory(SortVersionsByRevision(), _revision, _compacted) { Gaps = gaps };
-        _index = new KeyIndex(builder.Build(), builder.Live, builder.Sizes, history, leases);
         values.Complete();
-        _index.Unwritten.AddRange(values.Unwritten);
+        index.Unwritten.AddRange(values.Unwritten);
+        _index = index;
     }
 
     public void Release() => values.Release();
 
-    public void Install() => store.ReplaceState(
-        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
-        _revision, _compacted, _auth, _alarms, _level, _writes);
+    public void Install() => InstallInto(store);
 
-    private LeaseTable ReadLeases(ISnapshotSource source, byte format)
+    public void InstallInto(KeyValueStore target) => target.ReplaceState(
+        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
+        _head.Revision, _head.Compacted, _auth, _alarms, _head.Level, _writes, _agreedIndex);
+
+    private static IEnumerable<byte[]> ReadKeys(ISnapshotSource source)
     {
-        List<(long, long, long, IEnumerable<byte[]>)> leases = [];
+        for (byte[]? previous = null; source.ReadNumber() is > 0 and var lengthPlusOne;)
+        {
+            var key = source.ReadBytes(lengthPlusOne - 1, "a key");
+            if (previous is not null && key.AsSpan().SequenceCompareTo(previous) <= 0)
+                throw source.Damaged("its keys are not in ascending order");
+            yield return previous = key;
+        }
+    }
+
+    private KeyIndex ReadIntoMemory(ISnapshotSource source)
+    {
+        var builder = new KeyIndexBuilder(values.MinDiskBytes);
+        foreach (var key in ReadKeys(source))
+        {
+            var known = values.FindCurrent(key);
+            var newest = ReadVersions(source, known?.Key ?? key, known, import: null);
+            builder.Add(newest.Key, newest);
+        }
+
+        CheckCount(source, builder.Live);
+        return builder.Build(_head.Revision, _head.Compacted, _head.Gaps, ReadLeases(source, builder.CountKeysByLease()));
+    }
+
+    private FileList ReadIntoFiles(ISnapshotSource source, IndexImport import)
+    {
+        foreach (var key in ReadKeys(source)) ReadVersions(source, key, known: null, import);
+        return import.Complete();
+    }
+
+    private KeyIndex ToIndex(ISnapshotSource source, FileList files)
+    {
+        CheckCount(source, files.Runs.NetKeys);
+        _agreedIndex = files.AgreedIndex;
+        var history = new KeyHistory([], _head.Revision, _head.Compacted) { Start = _head.Revision, Gaps = _head.Gaps };
+        return new(files.Runs, files.Sizes, files.MeasuredAt, history, LeaseTable.Restored(ReadLeases(source, files.KeysByLease), []));
+    }
+
+    private void CheckCount(ISnapshotSource source, int live)
+    {
+        if (live != _head.Live) throw source.Damaged($"{live} keys are live, but the header says {_head.Live}");
+    }
+
+    private List<Lease> ReadLeases(ISnapshotSource source, Dictionary<long, int> keysByLease)
+    {
+        List<Lease> leases = [];
         long? previous = null;
-        while (source.ReadId() is not 0 and var id)
+        while (HasLeases && source.ReadId() is not 0 and var id)
         {
             if (id <= previous) throw source.Damaged("its leases are not in ascending order");
             previous = id;
             var ttlSeconds = source.ReadNumber();
             if (ttlSeconds is < LeaseTable.MinTtlSeconds or > LeaseTable.MaxTtlSeconds)
                 throw source.Damaged($"a lease has a time to live of {ttlSeconds} seconds");
-            var remaining = format >= KeyValueCapture.FormatWithLeaseTimes ? source.ReadNumber() : 0;
+            var remaining = _head.Format >= StateHead.FormatWithLeaseTimes ? source.ReadNumber() : 0;
             if (remaining > ttlSeconds * TimeSpan.MillisecondsPerSecond)
                 throw source.Damaged($"a lease of {ttlSeconds} seconds has {remaining} ms left");
-            leases.Add((id, ttlSeconds, remaining, _keysByLease.Remove(id, out var keys) ? keys : []));
+            leases.Add(new(id, ttlSeconds, keysByLease.GetValueOrDefault(id)) { RemainingMilliseconds = remaining });
         }
 
-        return _keysByLease.Count == 0 ? LeaseTable.Restored(leases) : throw source.Damaged("a key has a lease that does not exist");
+        return leases.Count(lease => lease.KeyCount > 0) == keysByLease.Count
+            ? leases
+            : throw source.Damaged("a key has a lease that does not exist");
     }
 
-    private KeyVersion ReadVersions(ISnapshotSource source, byte[] key, KeyVersion? known)
+    private KeyVersion ReadVersions(ISnapshotSource source, byte[] key, KeyVersion? known, IndexImport? import)
     {
         KeyVersion? newest = null, newer = null;
         for (long revision = source.ReadNumber(), next; revision > 0; revision = next)
         {
             var version = ReadVersion(source, key, revision);
-            if (revision > (newer?.ModRevision ?? _revision))
-            {
-                throw source.Damaged($"a version of revision {revision} is stored after revision {newer?.ModRevision ?? _revision}");
-            }
-
+            if ((newer?.ModRevision ?? _head.Revision) is var highest && revision > highest)
+                throw source.Damaged($"a version of revision {revision} is stored after revision {highest}");
             next = source.ReadNumber();
-            if (newer is null && next == 0 && known is not null && ValueImport.CanShare(known, version)) version = known;
+            if (import is not null) import.Add(version);
+            else if (newer is null && next == 0 && known is not null && ValueImport.CanShare(known, version)) version = known;
             else values.Add(version);
-            newer?.LinkOlder(version);
-
-            // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
-            // If a key has several versions in one revision, only the newest counts.
-            if (revision >= _compacted && revision != newer?.ModRevision)
-            {
-                _versions.Add(version);
-            }
-
+            if (import is null) newer?.LinkOlder(version);
             newest ??= version;
             newer = version;
         }
@@ -156,7 +143,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
     private KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
     {
-        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), _hasLeases ? source.ReadId() : 0);
+        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), HasLeases ? source.ReadId() : 0);
         var length = source.ReadNumber();
         var restored = source.ReadReference(length) is { } reference
             ? KeyVersion.Restored(key, revision, createRevision, version, reference, lease)
@@ -169,12 +156,5 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         }
 
         return restored;
-    }
-
-    private IEnumerable<KeyVersion> SortVersionsByRevision()
-    {
-        foreach (var position in RevisionSort.Sort(_versions)) yield return _versions[position];
-        _versions.Clear();
-        _versions.TrimExcess();
     }
 }

@@ -1,3 +1,5 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 
@@ -11,10 +13,13 @@ internal sealed partial class KeyValueStore
     // One step takes about two milliseconds.
     private const int DeletesPerStep = 2000;
 
+    // With index files, a larger delete runs on the worker thread.
+    private const int MaxDirectDeletes = 16;
+
     private LongWrite? _longWrite;
 
     /// <summary>Deletes the keys and closes the revision, in steps. Returns null if more steps are needed.</summary>
-    private CommandResult? WriteInSteps(IEnumerable<byte[]> keysToDelete, EncodedAnswer answer)
+    private CommandResult? WriteInSteps(IEnumerable<KeyVersion> keysToDelete, EncodedAnswer answer)
     {
         _longWrite = new(keysToDelete.GetEnumerator(), answer);
         return WriteStep();
@@ -42,8 +47,11 @@ internal sealed partial class KeyValueStore
 
     /// <summary>Deletes keys in a single revision, and replaces the lease table with <paramref name="leases"/>.</summary>
     /// <returns>The result, or null if <see cref="Continue"/> must delete more.</returns>
-    private CommandResult? Delete(IEnumerable<byte[]> keys, int count, EncodedAnswer answer, LeaseTable leases)
+    private CommandResult? Delete(IEnumerable<KeyVersion> keys, int count, EncodedAnswer answer, LeaseTable leases)
     {
+        // Nothing may change before all keys are read.
+        if (_index.HasFiles) keys = keys.ToList();
+
         // Readers keep seeing the previous view until a multi-step delete has completed.
         var isLong = count > DeletesPerStep;
         if (isLong) _view = (KeyValueView)View;
@@ -55,5 +63,24 @@ internal sealed partial class KeyValueStore
         return ToResult(answer);
     }
 
-    private sealed record LongWrite(IEnumerator<byte[]> KeysToDelete, EncodedAnswer Answer);
+    /// <summary>Removes leases, and deletes their keys in a single revision.</summary>
+    private CommandResult? DeleteLeases(List<Lease> leases)
+    {
+        var count = leases.Sum(lease => lease.KeyCount);
+        var keys = ListKeys(_index);
+        if (_index.HasFiles) keys = count > MaxDirectDeletes ? null : DiskReads.TryWithout(keys, Enumerable.ToList);
+        return keys is not null ? Delete(keys, count, default, Remove(_index)) : Fork((prepared, fork) =>
+        {
+            (var all, fork.Leases) = (ListKeys(fork), Remove(fork));
+            foreach (var key in all) fork.Delete(key, prepared.Revision + 1);
+            return new(null, HasChanged: true);
+        });
+
+        IEnumerable<KeyVersion> ListKeys(KeyIndex index) =>
+            count > 0 && index.Freeze() is var root ? leases.SelectMany(lease => root.GetLeaseKeys(lease)) : [];
+
+        LeaseTable Remove(KeyIndex index) => leases.Aggregate(index.Leases, static (table, lease) => table.Without(lease.Id));
+    }
+
+    private sealed record LongWrite(IEnumerator<KeyVersion> KeysToDelete, EncodedAnswer Answer);
 }

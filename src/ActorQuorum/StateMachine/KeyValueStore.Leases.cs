@@ -52,7 +52,7 @@ internal sealed partial class KeyValueStore
         if (LeaseFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
         if (_index.Leases.Find(fields.Id) is not { } lease) return Refusal.NoSuchLease.At(_revision);
         _leaseChanges.Add(new(LeaseChangeKind.Removed, lease.Id, lease.TtlSeconds));
-        return Delete(lease.Keys, lease.Keys.Count, default, _index.Leases.Without(lease.Id));
+        return DeleteLeases([lease]);
     }
 
     private CommandResult RecordLeaseTimes(ReadOnlyMemory<byte> request)
@@ -80,7 +80,7 @@ internal sealed partial class KeyValueStore
         foreach (var id in ids)
         {
             if (remaining.Find(id) is not { } lease) continue;
-            if (keys > 0 && keys + lease.Keys.Count > KeysPerExpiry)
+            if (keys > 0 && keys + lease.KeyCount > KeysPerExpiry)
             {
                 _leaseChanges.Add(new(LeaseChangeKind.Postponed, id, lease.TtlSeconds));
                 continue;
@@ -88,10 +88,10 @@ internal sealed partial class KeyValueStore
 
             remaining = remaining.Without(id);
             expired.Add(lease);
-            keys += lease.Keys.Count;
+            keys += lease.KeyCount;
             _leaseChanges.Add(new(LeaseChangeKind.Removed, id, lease.TtlSeconds));
         }
 
-        return Delete(expired.SelectMany(lease => lease.Keys), keys, default, remaining);
+        return DeleteLeases(expired);
     }
 }

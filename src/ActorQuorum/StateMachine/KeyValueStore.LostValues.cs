@@ -1,5 +1,7 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine;
@@ -49,31 +51,35 @@ internal sealed partial class KeyValueStore
     /// </summary>
     public void GiveUp(IEnumerable<(byte[] Key, long Revision)> values)
     {
-        var (oldestKept, hasDeleted) = (_compacted.Value, false);
+        var (oldestKept, current) = (_compacted.Value, new List<KeyVersion>());
         foreach (var (key, revision) in values)
         {
             if (!_index.Current.TryFind(key, Math.Max(revision, _compacted.Value), out var lost) || lost.Newest.ModRevision != revision)
                 continue;
-            var successor = _index.Current.All(key).First().Newest;
-            if (successor == lost.Newest)
-            {
-                _index.Delete(key, oldestKept = _revision + 1);
-                hasDeleted = true;
-                continue;
-            }
-
-            while (successor.Older!.ModRevision > revision) successor = successor.Older;
-            oldestKept = Math.Max(oldestKept, successor.ModRevision);
+            var successor = _index.Current.Versions(key).TakeWhile(version => version.ModRevision > revision).LastOrDefault();
+            if (successor is null) current.Add(lost.Newest);
+            oldestKept = Math.Max(oldestKept, successor?.ModRevision ?? _revision + 1);
         }
 
-        if (hasDeleted) AdvanceRevision();
+        // Nothing changes before all keys are read.
+        foreach (var version in current.Distinct<KeyVersion>(StoredValue.Identity)) _index.Delete(version, _revision + 1);
+        if (current.Count > 0) AdvanceRevision();
         if (oldestKept > _compacted.Value) CompactTo(oldestKept);
     }
 
-    private CommandResult GiveUp(ReadOnlyMemory<byte> request)
+    private CommandResult? GiveUp(long index, ReadOnlyMemory<byte> request)
     {
         if (GiveUpCommand.Read(request.Span) is not { } command) return Refusal.MalformedMessage.At(_revision);
-        GiveUp(command.Values);
+        try
+        {
+            GiveUp(command.Values);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return Block(failure, () => GiveUp(index, request));
+        }
+
+        _agreedIndex = index;
         return Answer(default);
     }
 

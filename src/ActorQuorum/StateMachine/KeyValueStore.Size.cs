@@ -25,21 +25,31 @@ internal sealed partial class KeyValueStore
     /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>
     public long? DiskRoomBytes { get; set; }
 
-    /// <summary>The memory that the state takes.</summary>
-    public long SizeBytes => _index.Sizes.TotalBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
+    /// <summary>Whether an operator has set the quota. Keys in index files then count, so that it depends only on the content.</summary>
+    public bool IsQuotaFixed { get; init; } = true;
+
+    /// <summary>What counts toward <see cref="QuotaBytes"/>.</summary>
+    public long SizeBytes =>
+        _index.Sizes.TotalBytes - UncountedBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
 
     /// <summary>The number of changes to keys since the state was restored.</summary>
     public long VersionsWritten => _index.VersionsWritten;
 
-    private Quota MemoryQuota => new(QuotaBytes, SizeBytes, _index.Sizes.TotalBytes, _index.Sizes.LatestBytes);
+    private bool CountsAllKeys => IsQuotaFixed || !_index.HasFiles;
+
+    private long UncountedBytes =>
+        CountsAllKeys ? 0 : Math.Max(0, _index.Sizes.TotalBytes - _index.TreeBytes.Keys - _index.Older.MemoryBytes);
+
+    private Quota MemoryQuota =>
+        CountsAllKeys ? new(QuotaBytes, SizeBytes, _index.Sizes.TotalBytes, _index.Sizes.LatestBytes) : new(QuotaBytes, 0, 0, 0);
 
     /// <summary>A disk that fills up acts like a quota, unless a compaction could free very little of it.</summary>
     private Quota DiskQuota
     {
         get
         {
-            var (sizes, sizeBytes) = (_index.Sizes, SizeBytes + _index.Sizes.DiskBytes);
-            var room = sizes.DiskBytes - sizes.LatestDiskBytes >= MinDiskGainBytes ? DiskRoomBytes : null;
+            var (sizes, sizeBytes) = (_index.Sizes, SizeBytes + UncountedBytes + _index.Sizes.DiskBytes);
+            var room = (_index.HasFiles ? sizes.History.Sum : sizes.History.Values) >= MinDiskGainBytes ? DiskRoomBytes : null;
             var limit = room < DiskQuotaBytes - sizeBytes ? sizeBytes + room.Value : DiskQuotaBytes;
             if (_level < FeatureLevel.ValueFiles) limit = Math.Min(limit, FormerQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
@@ -51,18 +61,18 @@ internal sealed partial class KeyValueStore
     public long FindQuotaCompaction()
     {
         // Do not start another compaction while the previous one is still freeing memory.
-        if (_hasVersionsToDrop) return 0;
+        if (IsFreeing) return 0;
 
         // The history's sizes include the values on the disk, so scale what the memory quota allows by their share of the old versions.
         var sizes = _index.Sizes;
         var scale = 1 + ((double)(sizes.DiskBytes - sizes.LatestDiskBytes) / Math.Max(1, sizes.TotalBytes - sizes.LatestBytes));
         var (forMemory, forDisk) = ((long?)(MemoryQuota.FindHistoryToKeep() * scale), DiskQuota.FindHistoryToKeep());
         if ((forDisk < forMemory ? forDisk : forMemory ?? forDisk) is not { } keptBytes) return 0;
-        var revision = _index.History.FindOldestWithin(keptBytes);
+        var revision = _index.HasFiles ? EstimateOldestWithin(keptBytes) : _index.History.FindOldestWithin(keptBytes);
         return revision > _compacted.Value ? revision : 0;
     }
 
-    public bool IsFreeing => _hasVersionsToDrop;
+    public bool IsFreeing => _hasVersionsToDrop || (_index.HasFiles && _index.MeasuredAt < _index.History.Oldest);
 
     public void FreeMemory()
     {

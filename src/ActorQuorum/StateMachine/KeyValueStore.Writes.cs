@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
 
@@ -10,8 +11,8 @@ internal sealed partial class KeyValueStore
 {
     private ForkedWrite? _forked;
 
-    /// <summary>The command that is forked or blocked.</summary>
-    private (long Index, CommandKind Kind, ReadOnlyMemory<byte> Request) _postponed;
+    /// <summary>Tries the blocked command again. Null if none is blocked.</summary>
+    private Func<CommandResult?>? _retry;
 
     /// <summary>Work for the current command that must run once, on any thread, before <see cref="Continue"/>. Usually null.</summary>
     public Action? BackgroundWork => _forked is { } forked ? forked.Run : null;
@@ -19,12 +20,15 @@ internal sealed partial class KeyValueStore
     /// <summary>The damaged value that the current command needs, or null. <see cref="Continue"/> tries the command again.</summary>
     public StoredValue? BlockingValue { get; private set; }
 
+    /// <summary>Why the current command waits for an index file: it is damaged, or the disk is full. Otherwise null.</summary>
+    public IOException? IndexFailure { get; private set; }
+
     private PreparedWrite Prepared => new(_revision, _compacted.Value, Gaps, _answerLimitBytes, _answerMemory);
 
     /// <summary>Ends a blocked command with an error. Only a sole member may do this, because others would apply it.</summary>
     public CommandResult RefuseBlocked()
     {
-        (BlockingValue, _postponed) = (null, default);
+        (BlockingValue, IndexFailure, _retry) = (null, null, null);
         return Remember(Refusal.ValueLost.At(_revision))!;
     }
 
@@ -37,78 +41,84 @@ internal sealed partial class KeyValueStore
             return kind switch
             {
                 CommandKind.Put => Put(request),
-                CommandKind.DeleteRange => DeleteRange(index, request),
-                CommandKind.Txn => Txn(index, request),
+                CommandKind.DeleteRange => DeleteRange(request),
+                CommandKind.Txn => Txn(request),
                 _ => Process(index, request),
             };
         }
         catch (ValueUnavailableException failure)
         {
-            Postpone(index, kind, request);
-            return failure.Problem == ValueProblem.NotCached ? Fork() : Block(failure);
+            return failure.Problem == ValueProblem.NotCached ? Fork(kind, request) : BlockWrite(failure, index, kind, request);
         }
     }
 
     private CommandResult Put(ReadOnlyMemory<byte> request) =>
         PutFields.Read(request, out var fields) is { } refusal ? refusal.At(_revision) : Complete(Prepared.Apply(_index, fields));
 
-    private CommandResult? DeleteRange(long index, ReadOnlyMemory<byte> request)
+    private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
     {
         if (DeleteRangeFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
         var count = _index.Current.Count(fields.Interval);
         if (count == 0) return Answer(default);
 
         // Building a long response would delay the other actors.
-        if (fields.WantsPrevious && count > DeletesPerStep)
-        {
-            Postpone(index, CommandKind.DeleteRange, request);
-            return Fork();
-        }
+        if (_index.HasFiles ? count > MaxDirectDeletes : fields.WantsPrevious && count > DeletesPerStep)
+            return Fork(CommandKind.DeleteRange, request);
 
         return KeyValueAnswer.DeleteRange(_index.Current, fields, count, _answerLimitBytes, _answerMemory) is { } answer
             ? Delete(KeyValueEdits.FindKeys(_index, fields.Interval), count, answer, _index.Leases)
             : Refusal.AnswerTooLarge.At(_revision);
     }
 
-    private CommandResult? Txn(long index, ReadOnlyMemory<byte> request)
+    private CommandResult? Txn(ReadOnlyMemory<byte> request)
     {
         if (TxnFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
-        if (!RequestCost.IsExpensiveWrite(fields, _index.Current)) return Complete(Prepared.Apply(_index, fields));
-        Postpone(index, CommandKind.Txn, request);
-        return Fork();
+        return RequestCost.IsExpensiveWrite(fields, _index.Current)
+            ? Fork(CommandKind.Txn, request)
+            : Complete(Prepared.Apply(_index, fields));
     }
 
-    private void Postpone(long index, CommandKind kind, ReadOnlyMemory<byte> request) =>
-        (_view, _postponed) = (View, (index, kind, request));
+    private CommandResult? Fork(CommandKind kind, ReadOnlyMemory<byte> request) =>
+        Fork((prepared, fork) => prepared.Apply(fork, kind, request));
 
-    private CommandResult? Fork()
+    private CommandResult? Fork(Func<PreparedWrite, KeyIndex, WriteOutcome> write, Func<CommandResult?>? then = null)
     {
-        _forked = new(Prepared, _index.Fork(), _postponed.Kind, _postponed.Request);
+        _view = View;
+        _forked = new(_index, _index.HasFiles && Values is not null ? new(Values) : null, IndexChanges, write)
+        {
+            Prepared = Prepared, Then = then,
+        };
         return null;
     }
 
-    private CommandResult? Block(ValueUnavailableException failure)
+    private CommandResult? BlockWrite(IOException failure, long index, CommandKind kind, ReadOnlyMemory<byte> request) =>
+        Block(failure, () => Write(index, kind, request));
+
+    private CommandResult? Block(IOException failure, Func<CommandResult?> retry)
     {
-        BlockingValue = failure is { Problem: ValueProblem.Damaged, Value: { } value }
-            ? value
-            : throw new InvalidOperationException("A value of the current state has been freed.", failure);
+        if (failure is ValueUnavailableException { Problem: not ValueProblem.Damaged })
+            throw new InvalidOperationException("A file of the current state has been freed.", failure);
+        (_view, _retry) = (View, retry);
+        BlockingValue = (failure as ValueUnavailableException)?.Value;
+        IndexFailure = BlockingValue is null ? failure : null;
         return null;
     }
 
-    private CommandResult? Unblock()
+    private CommandResult? Unblock(Func<CommandResult?> retry)
     {
-        BlockingValue = null;
-        return Write(_postponed.Index, _postponed.Kind, _postponed.Request);
+        (BlockingValue, IndexFailure, _retry) = (null, null, null);
+        return retry();
     }
 
     private CommandResult? Adopt(ForkedWrite forked)
     {
         _forked = null;
-        if (forked.Failure is { } failure) return Block(failure);
-        _postponed = default;
+        if (forked.Failure is { } failure) return Block(failure, () => Fork(forked.Write, forked.Then));
         var outcome = forked.Outcome ?? throw new InvalidOperationException("The background work of the command has not run.");
+        if (outcome.Refusal is null && forked.Then is { } then) return then();
         if (!outcome.HasChanged) return Complete(outcome);
         _index.Adopt(forked.Index);
+        if (_index.HasFiles) ShowWatches();
         return WriteInSteps(keysToDelete: [], outcome.Answer);
     }
 

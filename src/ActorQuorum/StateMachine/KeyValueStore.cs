@@ -79,31 +79,36 @@ internal sealed partial class KeyValueStore
     public long Compacted => _compacted.Value;
 
     /// <summary>The state after the last applied command. It is immutable, and any thread can read it.</summary>
-    public KeyValueView View => IsUnfinished ? _view! : _view ??= new(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory)
-    {
-        Auth = _auth,
-        Alarms = _alarms,
-        Level = _level,
-        Writes = _writes.Summary,
-        Gaps = Gaps.Since(_compacted.Value),
-    };
+    public KeyValueView View => IsUnfinished ? _view! : _view ??= CreateView();
 
     /// <summary>Whether a command is partly applied. Readers keep seeing the previous view until it is complete.</summary>
-    private bool IsUnfinished => _longWrite is not null || _forked is not null || BlockingValue is not null;
+    private bool IsUnfinished => _longWrite is not null || _forked is not null || _retry is not null;
 
-    public PublishedState Publish(long appliedIndex, long appliedTerm) =>
-        new(appliedIndex, appliedTerm, View, SizeBytes, QuotaBytes, FindQuotaCompaction(), IsFreeing) { DiskQuotaBytes = DiskQuotaBytes };
+    public PublishedState Publish(long appliedIndex, long appliedTerm)
+    {
+        ApplyIndexChanges();
+        return new(appliedIndex, appliedTerm, View, SizeBytes, QuotaBytes, FindQuotaCompaction(), IsFreeing)
+        {
+            DiskQuotaBytes = DiskQuotaBytes, UncountedBytes = UncountedBytes, CountsAllKeys = CountsAllKeys,
+        };
+    }
 
     /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
-    public IStateCapture Capture()
+    public IStateCapture Capture() => Capture(head => new KeyCapture(head, View.Index.Versions()));
+
+    /// <summary>Captures the state for the node's own snapshot. If the index has files, call <see cref="SealIndex"/> first.</summary>
+    public IStateCapture CaptureOwn() =>
+        _index.HasFiles ? Capture(head => new FileListCapture(head, View.Index, _agreedIndex, Values, IndexChanges)) : Capture();
+
+    private KeyValueCapture Capture(Func<StateHead, IStateCapture> beginKeys)
     {
         Interlocked.Increment(ref _captures);
-        return new KeyValueCapture(View, _writes.Capture(), () => Interlocked.Decrement(ref _captures));
+        return new KeyValueCapture(View, _writes.Capture(), beginKeys, () => Interlocked.Decrement(ref _captures));
     }
 
     /// <summary>Starts restoring a snapshot. The current state remains in use until the restored state is installed.</summary>
     /// <param name="current">The current state, if there is one. The restored state shares its unchanged keys and values.</param>
-    public IStateRestore BeginRestore(KeyValueView? current) => new KeyValueRestore(this, new(Values, current?.Index));
+    public KeyValueRestore BeginRestore(KeyValueView? current) => new(this, new(Values, current?.Index));
 
     /// <inheritdoc cref="BeginRestore(KeyValueView)"/>
     public IStateRestore BeginRestore() => BeginRestore(null);
@@ -112,8 +117,9 @@ internal sealed partial class KeyValueStore
     /// Installs a restored state. Existing views stay valid, because they keep the old index and the old compacted revision.
     /// </summary>
     internal void ReplaceState(
-        KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level, PastWrites writes)
+        KeyIndex index, long revision, long compacted, AuthState auth, AlarmSet alarms, int level, PastWrites writes, long agreedIndex = 0)
     {
+        _agreedIndex = agreedIndex;
         (_writes, _remembered, _omitted) = (writes, null, default);
         (_auth, _alarms, _level) = (auth, alarms, level);
         (_index, _revision, _compacted) = (index, revision, new CompactedRevision());
@@ -121,14 +127,15 @@ internal sealed partial class KeyValueStore
         _hasVersionsToDrop = true;
         _areLeasesReplaced = true;
         _view = null;
-        (_longWrite, _forked, BlockingValue) = (null, null, null);
-        Watches.ReplaceSource(index.History, _compacted);
+        (_longWrite, _forked, _retry, BlockingValue, IndexFailure) = (null, null, null, null, null);
+        ShowWatches();
     }
 
     /// <summary>Call this method once the state is published. It wakes watches, and hands the new values over for writing.</summary>
     public void Announce()
     {
         Watches.Announce();
+        IndexChanges.OnPublished();
 
         // Space is reclaimed by what the published state reaches, so a value must not be in a file before it is in that state.
         // A forked or blocked command has not added any values yet.
@@ -143,8 +150,8 @@ internal sealed partial class KeyValueStore
     public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
     {
         var result = Begin(index, command);
-        for (; result is null && BlockingValue is null; result = Continue()) BackgroundWork?.Invoke();
-        return result ?? RefuseBlocked();
+        for (; result is null && _retry is null; result = Continue()) BackgroundWork?.Invoke();
+        return result ?? (IndexFailure is { } failure ? throw failure : RefuseBlocked());
     }
 
     /// <summary>
@@ -157,6 +164,8 @@ internal sealed partial class KeyValueStore
     /// <exception cref="ReleaseTooOldException">The command is unknown.</exception>
     public CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true)
     {
+        ApplyIndexChanges();
+        if (_agreedIndex == 0) _agreedIndex = Math.Max(1, index - 1);
         _answerMemory = isAwaited ? _memory : null;
         _earlierLeaseChanges = _leaseChanges.Count;
         var envelope = WriteEnvelope.Open(command, out _);
@@ -200,11 +209,26 @@ internal sealed partial class KeyValueStore
 
     private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)
     {
-        if (_auth.IsEnabled && AccessRules.Check(_auth, caller, kind, request, _index.Leases) is { } refusal)
+        if (!_auth.IsEnabled) return ExecutePermitted(index, kind, request);
+        try
         {
-            return refusal.At(_revision);
+            // The permission to use a lease depends on its keys.
+            using var reads = DiskReads.Forbid(!_refusesWrite);
+            if (AccessRules.Check(_auth, caller, kind, request, _index.Current) is { } refusal) return refusal.At(_revision);
+        }
+        catch (ValueUnavailableException) when (!_refusesWrite)
+        {
+            return ForkAccessCheck(_auth, caller, index, kind, request);
         }
 
+        return ExecutePermitted(index, kind, request);
+    }
+
+    private CommandResult? ForkAccessCheck(AuthState auth, Caller caller, long index, CommandKind kind, ReadOnlyMemory<byte> request) =>
+        Fork((_, fork) => new(AccessRules.Check(auth, caller, kind, request, fork.Current)), () => ExecutePermitted(index, kind, request));
+
+    private CommandResult? ExecutePermitted(long index, CommandKind kind, ReadOnlyMemory<byte> request)
+    {
         if (!_alarms.IsEmpty && _alarms.Restrict(kind, request) is { } restriction)
         {
             return restriction.At(_revision);
@@ -225,7 +249,7 @@ internal sealed partial class KeyValueStore
             CommandKind.ClusterAlarm => ChangeAlarms(request, isFromCluster: true),
             CommandKind.SkipRevisions => SkipRevisions(request),
             CommandKind.ForgetWrites => ForgetWrites(index, request),
-            CommandKind.GiveUpValues => GiveUp(request),
+            CommandKind.GiveUpValues => GiveUp(index, request),
             _ => throw new UnreachableException($"the command set lists {kind}, but the store cannot apply it"),
         };
         if (result is not null) Drop(DropsPerStep + (2 * (_index.VersionsWritten - written)));
@@ -235,7 +259,7 @@ internal sealed partial class KeyValueStore
     /// <summary>Applies the next part of a long-running command. Returns null until the command is complete.</summary>
     public CommandResult? Continue()
     {
-        var result = _forked is { } forked ? Adopt(forked) : BlockingValue is null ? WriteStep() : Unblock();
+        var result = _forked is { } forked ? Adopt(forked) : _retry is null ? WriteStep() : Unblock(_retry);
         if (result is not null) Drop(DropsPerBatch);
         return Remember(result);
     }
@@ -292,6 +316,12 @@ internal sealed partial class KeyValueStore
     // Frees compacted versions. The timing is invisible to clients, because reads and digests already ignore those versions.
     private void Drop(long limit)
     {
+        if (_index.HasFiles)
+        {
+            if (_hasVersionsToDrop && limit >= DropsPerBatch) ReleaseCompacted();
+            return;
+        }
+
         // Postpone the cleanup while a snapshot is being written, because the snapshot may still need the versions.
         if (!_hasVersionsToDrop || Volatile.Read(ref _captures) > 0)
         {
@@ -314,6 +344,15 @@ internal sealed partial class KeyValueStore
             _view = null;
         }
     }
+
+    private KeyValueView CreateView() => new(_index.Freeze(), _revision, _compacted, _answerLimitBytes, _memory)
+    {
+        Auth = _auth,
+        Alarms = _alarms,
+        Level = _level,
+        Writes = _writes.Summary,
+        Gaps = Gaps.Since(_compacted.Value),
+    };
 
     private void AdvanceRevision()
     {

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
@@ -45,12 +46,13 @@ internal sealed class KeyValueView(
     /// <param name="onHashed">For a hash of the keys: gets the size of each piece, and can block or throw.</param>
     public CommandResult Query(ReadOnlyMemory<byte> query, Action<long>? onHashed = null)
     {
+        using var files = DiskReads.AreForbidden ? null : Index.Older.Pin();
         if (!Command.TryDecode(query, out var kind, out var request, out var caller))
         {
             return Refusal.UnknownCommand.At(Revision);
         }
 
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Index.Leases) is { } refusal)
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Index) is { } refusal)
         {
             return refusal.At(Revision);
         }
@@ -87,8 +89,10 @@ internal sealed class KeyValueView(
     {
         if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;
 
+        using var files = Index.Older.Pin();
+
         // Check the permissions first, because the estimate reveals how many keys a range has.
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Index.Leases) is { } refusal) return refusal.At(Revision);
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Index) is { } refusal) return refusal.At(Revision);
         var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Index, Revision);
         return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
     }
@@ -169,7 +173,7 @@ internal sealed class KeyValueView(
             var hash = ContentDigest.Compute(Index, readRevision, oldest, onHashed);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
-            if (compacted.Value == oldest)
+            if (compacted.Value == oldest || Index.HasFiles)
             {
                 return Answer(new HashKVResponse { Hash = hash, CompactRevision = oldest, HashRevision = readRevision }.ToByteArray());
             }
@@ -180,7 +184,8 @@ internal sealed class KeyValueView(
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
-        : Index.Leases.Find(fields.Id) is { } lease ? ToResult(LeaseAnswers.EncodeKeys(lease, memory))
+        : Index.Leases.Find(fields.Id) is { } lease
+            ? ToResult(LeaseAnswers.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
         : Refusal.NoSuchLease.At(Revision);
 
     /// <summary>A txn has two copies of its answer, because the parts are built first.</summary>

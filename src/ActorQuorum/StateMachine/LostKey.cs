@@ -34,18 +34,17 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
         return name.ToString();
     }
 
-    /// <summary>Whether a read of the view can return this version.</summary>
+    /// <summary>Whether a read of the view can return this version. True if the index cannot be read now.</summary>
     public static bool IsInUse(KeyValueView view, StoredValue value) =>
-        value is KeyVersion version && view.Index.TryFind(version.Key, Math.Max(version.ModRevision, view.Compacted), out var found)
-        && found.Newest == version;
+        value is KeyVersion version && IsVisible(view, version, Math.Max(version.ModRevision, view.Compacted));
 
     /// <summary>Groups the lost values of a view by key, in key order.</summary>
     public static List<LostKey> Group(KeyValueView view, IEnumerable<StoredValue> values) =>
     [
-        .. values.Cast<KeyVersion>().GroupBy(version => version.Key)
+        .. values.Cast<KeyVersion>().GroupBy(version => new Bytes(version.Key))
             .Select(versions => versions.MaxBy(version => version.ModRevision)!)
             .Order(Comparer<KeyVersion>.Create((left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key)))
-            .Select(version => new LostKey(version, view.Index.TryFind(version.Key, out var found) && found.Newest == version)),
+            .Select(version => new LostKey(version, IsVisible(view, version, view.Revision))),
     ];
 
     /// <summary>Lists the first names, and counts the rest.</summary>
@@ -58,4 +57,17 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
 
     public override string ToString() =>
         $"{Name} (revision {Version.ModRevision}, {(IsCurrent ? "its current value" : "an earlier value")})";
+
+    private static bool IsVisible(KeyValueView view, KeyVersion version, long revision)
+    {
+        try
+        {
+            return view.Index.TryFind(version.Key, revision, out var found) && version.IsSame(found.Newest)
+                && found.Newest.Reference?.Location == version.Reference?.Location;
+        }
+        catch (ValueUnavailableException)
+        {
+            return true;
+        }
+    }
 }

@@ -4,7 +4,7 @@ namespace ActorQuorum.StateMachine;
 /// <param name="AppliedIndex">The last applied entry.</param>
 /// <param name="AppliedTerm">Its term. Zero if no entry was applied or installed since the node started.</param>
 /// <param name="View">The keys, leases, users and alarms.</param>
-/// <param name="SizeBytes">The approximate memory usage, including old versions.</param>
+/// <param name="SizeBytes">What counts toward the quota, including old versions.</param>
 /// <param name="QuotaBytes">The size at which the leader starts to refuse commands that need memory.</param>
 /// <param name="SurplusRevision">The revision to compact in order to stay within the quota. Zero if that is not needed or useless.</param>
 /// <param name="IsFreeing">Whether compacted versions are still in memory.</param>
@@ -14,11 +14,21 @@ internal sealed record PublishedState(
     /// <summary>The <see cref="StoreBytes"/> at which the leader starts to refuse commands that need space.</summary>
     public long DiskQuotaBytes { get; init; } = long.MaxValue;
 
-    /// <summary>The size of the whole store: its memory and its values on the disk, including old versions.</summary>
-    public long StoreBytes => SizeBytes + View.Index.Sizes.DiskBytes;
+    /// <summary>Whether <see cref="SizeBytes"/> includes the keys in index files.</summary>
+    public bool CountsAllKeys { get; init; } = true;
 
-    /// <summary>The disk space that the store needs. The index counts twice, because a snapshot is written next to the last.</summary>
-    public long FootprintBytes => StoreBytes + SizeBytes;
+    /// <summary>The size of the keys that it does not include.</summary>
+    public long UncountedBytes { get; init; }
+
+    /// <summary>The approximate memory usage.</summary>
+    public long MemoryBytes =>
+        SizeBytes + UncountedBytes - View.Index.Sizes.TotalBytes + View.Index.TreeBytes.Keys + View.Index.Older.MemoryBytes;
+
+    /// <summary>The size of the whole store: its keys and its values on the disk, including old versions.</summary>
+    public long StoreBytes => SizeBytes + UncountedBytes + View.Index.Sizes.DiskBytes;
+
+    /// <summary>The disk space that the store needs. The index counts twice, because it is rewritten next to its old files.</summary>
+    public long FootprintBytes => StoreBytes + SizeBytes + UncountedBytes;
 
     /// <summary>
     /// The memory of the keys that the newest revision has deleted, if all else is compacted. Only a later revision can free it, so it must

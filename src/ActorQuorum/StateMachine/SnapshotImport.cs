@@ -2,7 +2,6 @@ using System.Buffers;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 
@@ -13,11 +12,12 @@ namespace ActorQuorum.StateMachine;
 /// the node already has are not written again. It follows the layout of <see cref="KeyValueCapture"/> as far as the last key, and leaves
 /// all checks of the content to <see cref="KeyValueRestore"/>.
 /// </summary>
-/// <param name="source">The snapshot, of which only the header has been read.</param>
+/// <param name="source">The snapshot, which has been read up to its keys.</param>
+/// <param name="head">The head of its state.</param>
 /// <param name="current">The node's state.</param>
 /// <param name="values">Receives the large values. Null if the node has no value files.</param>
 /// <param name="inlineBytes">The size of the largest value that stays in memory.</param>
-internal sealed class SnapshotImport(SnapshotReader source, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
+internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
 {
     /// <summary>The memory for a version that a restore shares: its places in the tree, the history and the sort.</summary>
     private const int SharedVersionBytes = 56;
@@ -25,22 +25,13 @@ internal sealed class SnapshotImport(SnapshotReader source, KeyIndexRoot current
     /// <summary>The additional memory for a new version, together with the header of its key.</summary>
     private const int NewVersionBytes = 122;
 
-    private readonly Recorder _head = new(source);
     private readonly ArrayBufferWriter<byte> _value = new();
 
-    /// <summary>Whether the result refers to value files. Known after <see cref="ReadHead"/>.</summary>
-    public bool HasReferences { get; private set; }
+    /// <summary>Whether the result refers to value files.</summary>
+    public bool HasReferences => values is not null && head.Level >= FeatureLevel.ValueFiles;
 
     /// <summary>The approximate memory that the new state needs while the current one still exists.</summary>
     public long RestoreBytes { get; private set; }
-
-    /// <exception cref="NewerFormatException">This release cannot read the state.</exception>
-    public void ReadHead(int supportedLevel)
-    {
-        var head = KeyValueRestore.ReadHead(_head, supportedLevel);
-        HasReferences = values is not null && head.Level >= FeatureLevel.ValueFiles;
-        if (HasReferences) _ = RevisionGaps.ReadFrom(_head, head.Revision, head.Compacted);
-    }
 
     /// <summary>Copies the state, and verifies the source to its end. Returns null if the result contains all values.</summary>
     /// <param name="target">The new snapshot.</param>
@@ -49,12 +40,12 @@ internal sealed class SnapshotImport(SnapshotReader source, KeyIndexRoot current
     {
         var references = HasReferences ? new ReferenceWriter(target) : null;
         var sink = references ?? target;
-        sink.Write(_head.Bytes.WrittenSpan);
+        (head with { Since = null }).WriteTo(sink);
         while (references is not null && CopyNumber(sink) is > 0 and var lengthPlusOne)
         {
             var key = source.ReadBytes(lengthPlusOne - 1, "a key");
             sink.Write(key);
-            var known = current.TryFind(key, out var found) ? found.Newest : null;
+            var known = !current.HasFiles && current.TryFind(key, out var found) ? found.Newest : null;
             RestoreBytes += known is null ? key.Length : 0;
             for (var isNewest = true; CopyNumber(sink) is > 0 and var revision; isNewest = false)
             {
@@ -105,23 +96,5 @@ internal sealed class SnapshotImport(SnapshotReader source, KeyIndexRoot current
         var number = source.ReadNumber();
         sink.WriteNumber(number);
         return number;
-    }
-
-    /// <summary>Keeps the bytes that are read before the format of the result is known.</summary>
-    private sealed class Recorder(ISnapshotSource inner) : ISnapshotSource
-    {
-        public ArrayBufferWriter<byte> Bytes { get; } = new();
-
-        public long MaxRemainingBytes => inner.MaxRemainingBytes;
-
-        public void Read(Span<byte> into)
-        {
-            inner.Read(into);
-            Bytes.Write(into);
-        }
-
-        public SnapshotDamagedException Damaged(string problem) => inner.Damaged(problem);
-
-        public NewerFormatException Newer(string problem) => inner.Newer(problem);
     }
 }

@@ -50,6 +50,11 @@ internal sealed class ChildProcess : IDisposable
         File.ReadLines($"/proc/{_process.Id}/status").First(line => line.StartsWith("RssAnon:", StringComparison.Ordinal))[8..^2],
         CultureInfo.InvariantCulture);
 
+    /// <summary>The bytes that the process has caused to be written to the disk. Only Linux reports it.</summary>
+    public long WrittenBytes => long.Parse(
+        File.ReadLines($"/proc/{_process.Id}/io").First(line => line.StartsWith("write_bytes:", StringComparison.Ordinal))[12..],
+        CultureInfo.InvariantCulture);
+
     public void Type(string line)
     {
         _process.StandardInput.WriteLine(line);

@@ -10,12 +10,14 @@ internal sealed class QuorumProcesses : ThreeProcesses
     private readonly string _settings;
 
     /// <param name="settings">Settings that override the defaults on each node.</param>
-    public QuorumProcesses(string settings = "")
+    /// <param name="nodes">One or three.</param>
+    /// <param name="portOffset">Lets several clusters run at once.</param>
+    public QuorumProcesses(string settings = "", int nodes = 3, int portOffset = 0)
     {
         _settings = settings;
         _files = ClusterFiles.In(Files.Path);
-        Endpoints = [.. _files.GetOrCreateMembers(3, BasePort).Select(member => member.ClientAddress)];
-        foreach (var name in (string[])["n1", "n2", "n3"]) File.AppendAllText(_files.GetConfigPath(name), settings);
+        Endpoints = [.. _files.GetOrCreateMembers(nodes, BasePort + portOffset).Select(member => member.ClientAddress)];
+        for (var i = 1; i <= nodes; i++) File.AppendAllText(_files.GetConfigPath($"n{i}"), settings);
     }
 
     public long? HeapBytes { get; init; }

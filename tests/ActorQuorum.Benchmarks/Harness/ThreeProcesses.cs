@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Benchmarks.Harness;
 
-/// <summary>Three processes that serve the etcd API on loopback.</summary>
+/// <summary>Three processes that serve the etcd API on loopback, or only the first of them.</summary>
 internal abstract class ThreeProcesses : IDisposable
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(1);
@@ -30,11 +30,11 @@ internal abstract class ThreeProcesses : IDisposable
         _processes[index] = null;
     }
 
-    /// <summary>Starts all processes and waits until a write succeeds on each.</summary>
-    public async Task StartAsync()
+    /// <summary>Starts all processes and waits until a request succeeds on each, by default a write.</summary>
+    public async Task StartAsync(Func<Endpoint, Task>? request = null)
     {
-        for (var i = 0; i < _processes.Length; i++) Start(i);
-        foreach (var endpoint in Endpoints) await WaitUntilWritableAsync(endpoint);
+        for (var i = 0; i < Endpoints.Length; i++) Start(i);
+        foreach (var endpoint in Endpoints) await WaitForAsync(endpoint, request ?? (node => PutAsync(node, "warm", CallTimeout)));
     }
 
     public async Task<int> FindLeaderAsync()
@@ -74,7 +74,7 @@ internal abstract class ThreeProcesses : IDisposable
 
     protected abstract ChildProcess Launch(int index);
 
-    private static async Task WaitUntilWritableAsync(string address)
+    private static async Task WaitForAsync(string address, Func<Endpoint, Task> request)
     {
         var deadline = DateTime.UtcNow + StartTimeout;
         while (true)
@@ -82,7 +82,7 @@ internal abstract class ThreeProcesses : IDisposable
             try
             {
                 using var endpoint = new Endpoint(address);
-                await PutAsync(endpoint, "warm", CallTimeout);
+                await request(endpoint);
                 return;
             }
             catch (CallFailedException) when (DateTime.UtcNow < deadline)

@@ -23,4 +23,24 @@ internal static class ValueScenario
         await workspace.StopAsync(1);
         examples.Add("values", expected, workspace.Root, "n1.conf", "data");
     }
+
+    /// <summary>Records the example <c>index</c>. Its snapshot lists index files, and its log has later changes.</summary>
+    public static async Task RunWithIndexFilesAsync(Build build, ExampleSet examples)
+    {
+        using var workspace = new Workspace(build);
+        workspace.Configure(1, [1], "storage { segment-size = 64KiB, index-memory = 64KiB }");
+        await workspace.StartAsync(1);
+        var node = workspace[1];
+        await Workload.WriteAndCompactAsync(node);
+        await Workload.WriteLeasesAsync(node, round: 1);
+        for (var i = 0; i < 120; i++) await Workload.PutAsync(node, $"many/{i % 100}", new string('a', i % 70));
+        await workspace.RunAsync("snapshot", "save", "unused.snap", "--endpoints", Ports.Client(1));
+        await Workload.DeleteAsync(node, "many/65");
+        await Workload.PutAsync(node, "many/66", new string('b', 300));
+        await workspace.RunAsync("snapshot", "save", "unused-too.snap", "--endpoints", Ports.Client(1));
+        foreach (var i in (int[])[1, 50, 65, 66, 99]) await Workload.PutAsync(node, $"many/{i}", "later");
+        var expected = await Transcript.RecordAsync(node, ["cluster", "leases", "history"]);
+        await workspace.StopAsync(1);
+        examples.Add("index", expected, workspace.Root, "n1.conf", "data");
+    }
 }

@@ -26,6 +26,7 @@ internal static class PeerTargets
         ("SO", Wire.SnapshotOffer.Descriptor), ("SC", Wire.SnapshotChunk.Descriptor), ("SP", Wire.SnapshotProgress.Descriptor),
         ("BA", Wire.Ballot.Descriptor), ("HI", Wire.Greeting.Descriptor), ("ST", Wire.SummaryReply.Descriptor),
         ("VW", Wire.ValueRequest.Descriptor), ("VT", Wire.ValueReply.Descriptor), ("SN", Wire.SnapshotWanted.Descriptor),
+        ("BS", Wire.SnapshotBase.Descriptor),
     ];
 
     private static readonly MessageHeader s_header =

@@ -29,7 +29,7 @@ public sealed class EtcdSnapshotTests
         History(snapshot).ShouldBe(["a 3 2 2", "b 4 4 1", "a 5 2 3", "z 5 5 1", "z 6 0 0", "c 7 7 1"]);
         var lease = snapshot.Store.View.Index.Leases.All.ShouldHaveSingleItem();
         (lease.Id, lease.TtlSeconds, lease.RemainingMilliseconds).ShouldBe((7, 600, 300_000));
-        lease.Keys.ShouldHaveSingleItem().ShouldBe(Utf8("b"));
+        snapshot.Store.View.Index.GetLeaseKeys(lease).ShouldHaveSingleItem().Key.ShouldBe(Utf8("b"));
         snapshot.Warnings.ShouldBeEmpty();
     }
 
@@ -70,11 +70,11 @@ public sealed class EtcdSnapshotTests
         var store = _etcd.Read().Store;
         PasswordHash.Matches("apple", store.Auth.Users["root"].PasswordHash.Span).ShouldBeTrue();
         PasswordHash.Matches("", store.Auth.Users["root"].PasswordHash.Span).ShouldBeFalse();
-        StateStream.Of(store).Bytes[0].ShouldBe(KeyValueCapture.FormatWithBcrypt);
+        StateStream.Of(store).Bytes[0].ShouldBe(StateHead.FormatWithBcrypt);
 
         store.Apply(41, Command.Encode(CommandKind.Auth, AuthRig.Parse("user password root"), Caller.Process));
 
-        StateStream.Of(store).Bytes[0].ShouldBe(KeyValueCapture.FormatWithLeaseTimes);
+        StateStream.Of(store).Bytes[0].ShouldBe(StateHead.FormatWithLeaseTimes);
     }
 
     [Fact]

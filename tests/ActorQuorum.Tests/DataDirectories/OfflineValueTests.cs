@@ -8,6 +8,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
+using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

@@ -78,6 +78,8 @@ internal static class MessageGenerators
         from number in Number from count in Gen.Choose(0, 3) from pieces in Pieces.ListOf(count)
         select (PeerMessage)new ValueReply(number, [.. pieces]),
         from index in Number select (PeerMessage)new SnapshotWanted(index),
+        from index in Number from revision in Number select (PeerMessage)new SnapshotBase(index, revision),
+        Gen.Constant<PeerMessage>(new SnapshotBaseWanted()),
         from number in Number from index in Number from revision in Number from compacted in Number from auth in Number
         select (PeerMessage)new DigestRequest(number, index, revision, compacted - 1, auth),
         from number in Number from hash in Number from isKnown in Gen.Elements(true, false)

@@ -165,7 +165,9 @@ public sealed class LeaseTests
                 foreach (var slot in slots)
                     if (slot.Newest.Lease != 0)
                         expected.Add($"{slot.Newest.Lease} {Convert.ToHexString(slot.Key)}");
-                store.CurrentIndex.Leases.All.SelectMany(lease => lease.Keys.Select(key => $"{lease.Id} {Convert.ToHexString(key)}"))
+                store.CurrentIndex.Leases.All
+                    .SelectMany(lease => store.CurrentIndex.GetLeaseKeys(lease))
+                    .Select(key => $"{key.Lease} {Convert.ToHexString(key.Key)}")
                     .Order(StringComparer.Ordinal).ShouldBe(expected.Order(StringComparer.Ordinal));
             }).Check(FixedCases.Config.WithMaxTest(200));
 

@@ -109,12 +109,12 @@ public sealed class RevisionGapTests
     public void A_compaction_at_a_skipped_revision_ends_after_the_gap()
     {
         Skip(100);
-        StateStream.Of(_store).Bytes[0].ShouldBe(KeyValueCapture.FormatWithGaps);
+        StateStream.Of(_store).Bytes[0].ShouldBe(StateHead.FormatWithGaps);
 
         Compact(50);
 
         _store.Compacted.ShouldBe(100);
-        StateStream.Of(_store).Bytes[0].ShouldBe(KeyValueCapture.Format);
+        StateStream.Of(_store).Bytes[0].ShouldBe(StateHead.FormatWithLevel);
     }
 
     [Fact]

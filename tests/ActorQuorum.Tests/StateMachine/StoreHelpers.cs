@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.Tests.StateMachine;
 
@@ -18,6 +19,10 @@ internal static class StoreHelpers
         restore.Install();
         return store;
     }
+
+    /// <summary>Lists each key in memory with its newest version, which can be a tombstone.</summary>
+    public static IEnumerable<IndexSlot> All(this KeyIndexRoot index) =>
+        index.Node.List(from: default, onlyHeads: false).Select(newest => new IndexSlot(newest.Key, newest));
 
     /// <summary>Counts what is still in memory, including the versions that can no longer be read.</summary>
     public static (int Keys, int Versions) CountStored(KeyValueStore store)

@@ -1,13 +1,16 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
@@ -16,7 +19,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>A store with its values on the disk behaves exactly like a store in memory.</summary>
+/// <summary>A store with its values or its keys on the disk behaves exactly like a store in memory.</summary>
 public sealed class DiskStoreModelTests
 {
     private const long Lease = 7;
@@ -44,7 +47,7 @@ public sealed class DiskStoreModelTests
         from wantsPrevious in s_coin
         select new DeleteRangeRequest { Key = key, RangeEnd = ByteString.CopyFrom(end), PrevKv = wantsPrevious };
 
-    private static readonly Gen<Step> s_step = Gen.Frequency(
+    private static readonly Gen<Step> s_request = Gen.Frequency(
         (30, s_put.Select(put => Write(CommandKind.Put, put))),
         (3, s_delete.Select(delete => Write(CommandKind.DeleteRange, delete))),
         (25, TxnScripts.Txn.Select(txn => Write(CommandKind.Txn, txn))),
@@ -54,7 +57,21 @@ public sealed class DiskStoreModelTests
         (25, Ranges.Any.Select(range => new Step($"{range}", pair => pair.Query(range)))),
         (3, Gen.Choose(0, 30).Select(kept => new Step($"keep {kept}", pair => pair.Compact(kept)))),
         (3, Gen.Constant(new Step("watch", pair => pair.Watch()))),
-        (25, Gen.Constant(new Step("write", pair => pair.Disk.Values.New.WriteAll()))),
+        (25, Gen.Constant(new Step("write", pair => pair.Disk.Values.New.WriteAll()))));
+
+    private static readonly Gen<Step> s_indexStep = Gen.Frequency(
+        (120, s_request),
+        (2, Gen.Constant(new Step("seal", pair => pair.Disk.Store.SealIndex()))),
+        (6, Gen.Constant(new Step("flush", pair => pair.Flush()))),
+        (4, from first in Gen.Choose(0, 2)
+            from count in Gen.Choose(1, 5)
+            from moves in s_coin
+            select new Step($"merge {first} {count} {moves}", pair => pair.Merge(first, count, moves))),
+        (1, Gen.Constant(new Step("reopen", pair => pair.Reopen()))),
+        (2, s_coin.Select(isWhole => new Step($"transfer {isWhole}", pair => pair.Transfer(isWhole)))));
+
+    private static readonly Gen<Step> s_step = Gen.Frequency(
+        (120, s_request),
         (2, Gen.Constant(new Step("reclaim", pair => pair.Reclaim()))),
         (2, s_coin.Select(hasReferences => new Step($"restart {hasReferences}", pair => pair.Restart(hasReferences)))),
         (1, Gen.Constant(new Step("install", pair => pair.Install()))));
@@ -76,6 +93,25 @@ public sealed class DiskStoreModelTests
             pair.Disk.Values.Damaged.Count.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
         }).Check(FixedCases.Config.WithMaxTest(5));
+        Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
+    }
+
+    [Theory]
+    [InlineData(0, 100, 16)]
+    [InlineData(4000, 600, 100)]
+    [InlineData(1 << 20, 1 << 20, 2048)]
+    public void Index_files_change_no_result_digest_or_size(int cacheBytes, int memoryBytes, int blockBytes)
+    {
+        var options = ValueRig.Options with { CacheBytes = cacheBytes, IndexMemoryBytes = memoryBytes, BlockBytes = blockBytes };
+        var (forks, movedBytes) = (0, 0L);
+        Prop.ForAll(Gen.ArrayOf(s_indexStep, 400).ToArbitrary(), script =>
+        {
+            var pair = new Pair(new(options, s_processors, countedSuffix: ""));
+            foreach (var step in script) step.Run(pair);
+            pair.Reopen();
+            pair.Disk.Memory.TakenBytes.ShouldBe(0);
+            (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
+        }).Check(FixedCases.Config.WithMaxTest(4));
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
     }
 
@@ -150,8 +186,46 @@ public sealed class DiskStoreModelTests
             CheckState();
         }
 
+        public void Flush()
+        {
+            if (Disk.Flush().References!.Keys is null) return;
+
+            // The size depends only on the content, so a store that has just imported it has the same.
+            var fresh = IndexRig.Create();
+            fresh.Import(StateStream.Of(_memory));
+            Disk.Measure().ShouldBe(fresh.Store.View.Index.Sizes);
+            CheckState();
+        }
+
+        public void Merge(int first, int count, bool movesValues)
+        {
+            MovedBytes += Disk.Merge(first, count, movesValues);
+            CheckState();
+        }
+
+        public void Reopen()
+        {
+            Disk.Flush();
+            Disk.Restart();
+            CheckState();
+        }
+
+        public void Transfer(bool isWhole)
+        {
+            var known = (Disk.Snapshots.Newest?.References?.Keys as FileList)?.Head.Revision;
+            var sender = IndexRig.Create();
+            sender.Import(StateStream.Of(_memory));
+            var file = (ExpandedSnapshot)sender.Snapshots.Open(sender.Flush());
+            file.Since = !isWhole && known >= _memory.Compacted ? known : 0;
+            using var reader = new SnapshotReader(file, "transfer", withHash: true);
+            Disk.Import(reader);
+            reader.Finish();
+            CheckState();
+        }
+
         public void CheckState()
         {
+            Format(Disk.Store.View.Query(LeaseRequests.Keys(Lease))).ShouldBe(Format(_memory.View.Query(LeaseRequests.Keys(Lease))));
             Disk.Digest.ShouldBe(ContentDigest.Compute(_memory.View));
             StateStream.Of(Disk.Store).Bytes.AsSpan().SequenceEqual(StateStream.Of(_memory).Bytes).ShouldBeTrue();
         }
@@ -179,6 +253,7 @@ public sealed class DiskStoreModelTests
         {
             using var watch = store.Watches.Open(new(Keys.Interval([0], [0])), Math.Max(1, store.Compacted + 1), static () => { });
             List<KeyVersion> changes = [];
+            watch.Read(changes, int.MaxValue, long.MaxValue);
             watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
             return changes.ConvertAll(change => $"{Describe(change)} after {Describe(watch.GetPrevious(change))}");
 

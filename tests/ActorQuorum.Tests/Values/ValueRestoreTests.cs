@@ -1,6 +1,6 @@
-using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine;
 using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.Values;
@@ -100,7 +100,7 @@ public sealed class ValueRestoreTests
         return leader;
     }
 
-    private IStateRestore Read(ValueRig leader)
+    private KeyValueRestore Read(ValueRig leader)
     {
         var restore = _rig.Store.BeginRestore(_rig.Store.View);
         restore.Read(StateStream.Of(leader.Store));

@@ -21,9 +21,9 @@ internal sealed class ValueRig
     private readonly ValueStoreOptions _options;
     private readonly ProcessorSet? _processors;
 
-    public ValueRig(ValueStoreOptions? options = null, ProcessorSet? processors = null)
+    public ValueRig(ValueStoreOptions? options = null, ProcessorSet? processors = null, string countedSuffix = ".val")
     {
-        (_options, _processors, Files) = (options ?? Options, processors, new(Disk));
+        (_options, _processors, Files) = (options ?? Options, processors, new(Disk, countedSuffix));
         Start();
     }
 
@@ -67,7 +67,7 @@ internal sealed class ValueRig
     public CommandResult? Apply(ReadOnlyMemory<byte> command)
     {
         var result = Step(() => Store.Begin(++Index, command));
-        for (; result is null && Store.BlockingValue is null; result = Step(Store.Continue))
+        for (; result is null && Store is { BlockingValue: null, IndexFailure: null }; result = Step(Store.Continue))
         {
             Forks += Store.BackgroundWork is null ? 0 : 1;
             Store.BackgroundWork?.Invoke();
@@ -108,7 +108,7 @@ internal sealed class ValueRig
         Values.New.WriteAll();
         Values.Writer.Flush();
         var head = SnapshotRig.Head(Index) with { HasReferences = hasReferences };
-        using var capture = Store.Capture();
+        using var capture = Store.CaptureOwn();
         using var writer = Snapshots.Begin(head);
         var references = hasReferences ? new ReferenceWriter(writer) : null;
         while (capture.WriteNext(references ?? (ISnapshotSink)writer, 1000)) writer.Flush();
@@ -119,6 +119,7 @@ internal sealed class ValueRig
         writer.Dispose();
         var snapshot = Snapshots.Commit(head, Snapshots.GetTempPath(Index), sizeBytes, references?.References);
         Snapshots.DeleteOlder();
+        if (references is not null) capture.OnPlaced(references.References);
         return snapshot;
     }
 

@@ -13,7 +13,8 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 {
     private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
     private ValueCopier? _values;
-    private IStateRestore? _restore;
+    private IndexImport? _keys;
+    private KeyValueRestore? _restore;
     private SnapshotReferences? _references;
     private long _sizeBytes;
 
@@ -24,6 +25,14 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 
     /// <summary>Whether the file has format 2 without needing it. It could then not serve as a backup.</summary>
     public bool HasUnusedFormat => _references is { Files.Count: 0 };
+
+    /// <summary>Returns the snapshot that a transfer can continue. A node that may need a repair has none.</summary>
+    public static (SnapshotFile Snapshot, FileList Keys)? FindBase(Replica node) =>
+        node.Snapshots?.Newest is { References.Keys: FileList { Runs.Damaged: null } keys } snapshot && !node.IsIndexDamaged
+        && node.Store.Values is { Blocking: null, Damaged.Lost: { Count: 0, WantedSnapshotIndex: 0 } } values
+        && snapshot.References.Files.All(number => values.Files.Find(number) is { IsMissing: false })
+            ? (snapshot, keys)
+            : null;
 
     /// <summary>Verifies and stores the snapshot. Returns why this node cannot use it although it is intact, or null.</summary>
     /// <exception cref="SnapshotDamagedException">The transfer is damaged.</exception>
@@ -42,14 +51,16 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
         // Only complete and durable files are shared.
         node.Store.Values?.Writer.Seal();
         _values = node.Store.Values is { } values ? new(values, RequireRoom) : null;
-        var import = new SnapshotImport(reader, current.View.Index, _values, node.Store.Values?.Options.InlineBytes ?? 0);
-        import.ReadHead(node.Store.Commands.SupportedLevel);
+        var state = StateHead.Read(reader, node.Store.Commands.SupportedLevel);
+        if (state.HasFileList) throw reader.Damaged("it refers to the index files of a data directory");
+        if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
+        var import = new SnapshotImport(reader, state, current.View.Index, _values, node.Store.Values?.Options.InlineBytes ?? 0);
         Head = head with { HasReferences = import.HasReferences };
-        Write(import);
+        Write(import.CopyTo);
 
         // A restart would gain little if the current state is small.
         var limitBytes = node.Options.Log.GetInstallBytes();
-        if (node.Reload is null || current.SizeBytes < limitBytes / 8 || current.SizeBytes + import.RestoreBytes <= limitBytes)
+        if (node.Reload is null || current.MemoryBytes < limitBytes / 8 || current.MemoryBytes + import.RestoreBytes <= limitBytes)
             Load(current.View);
         return null;
     }
@@ -60,6 +71,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     public void Abandon()
     {
         _restore?.Release();
+        _keys?.Release();
         _values?.Abandon();
         disk.Snapshots.Files.Delete(_path);
     }
@@ -71,14 +83,44 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     public void Release()
     {
         _restore!.Release();
+        _keys?.Release();
         _values?.Release();
     }
 
-    private void Write(SnapshotImport import)
+    /// <summary>The leader's keys are in index files, so they may not fit into memory.</summary>
+    private string? ImportKeys(SnapshotReader reader, StateHead state)
+    {
+        var earlier = state.Since > 0 ? FindBase(node) : null;
+        if (state.Since > 0 && !(earlier?.Keys.Head.Revision >= state.Since && earlier.Value.Snapshot.Header.Index <= reader.Header.Index))
+            return $"it has only the changes after revision {state.Since}, which do not continue this node's snapshot";
+        var values = node.Store.Values!;
+        foreach (var number in earlier?.Snapshot.References!.Files ?? []) _values!.Share(values.Files.Find(number)!);
+        _keys = new(values, _values!, state, earlier?.Keys, node.View.State.View.Index)
+        {
+            MakeRoom = bytes => room.TryMake(incoming, bytes + values.Options.ReserveBytes),
+        };
+        (_restore = node.Store.BeginRestore(current: null)).Read(reader, state, _keys);
+        reader.Finish();
+
+        var received = new KeyValueStore();
+        _restore.InstallInto(received);
+        Head = reader.Header with { HasReferences = true };
+        Write((target, stepped) =>
+        {
+            using var capture = received.CaptureOwn();
+            var sink = new ReferenceWriter(target);
+            while (capture.WriteNext(sink, SnapshotFormat.BlockBytes)) stepped();
+            sink.Complete();
+            return sink.References;
+        });
+        return null;
+    }
+
+    private void Write(Func<ISnapshotSink, Action, SnapshotReferences?> writeState)
     {
         using var writer = new SnapshotWriter(disk.Snapshots.Files.Open(_path, create: true), Head);
         var (checkedBytes, flushedBytes) = (writer.FileBytes, 0L);
-        _references = import.CopyTo(writer, () =>
+        _references = writeState(writer, () =>
         {
             if (writer.FileBytes == checkedBytes) return;
             RequireRoom(SnapshotFormat.BlockBytes);

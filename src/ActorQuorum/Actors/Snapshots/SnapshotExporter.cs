@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
@@ -22,6 +23,7 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
 
     private readonly List<ExportRequest> _waiting = [];
     private readonly List<ExportRequest> _drafted = [];
+    private readonly List<ExportRequest> _measured = [];
     private readonly List<SnapshotExport> _exports = [];
     private TimeSpan _waitingSince;
     private TimeSpan _nextRoomCheck;
@@ -31,11 +33,11 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     public bool IsBusy => HasWaiting || _exports.Count > 0;
 
     private int ExportedSnapshotCount =>
-        _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_drafted.Count > 0 ? 1 : 0);
+        _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_drafted.Count + _measured.Count > 0 ? 1 : 0);
 
     public void OnExport(ExportRequest request)
     {
-        var callers = _waiting.Count + _drafted.Count + _exports.Count;
+        var callers = _waiting.Count + _drafted.Count + _measured.Count + _exports.Count;
         if (callers >= MaxExports)
         {
             request.Failed(QuorumError.Overloaded,
@@ -58,7 +60,7 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
 
     public void OnExportCancelled(ExportRequest request)
     {
-        if (!_waiting.Remove(request)) _drafted.Remove(request);
+        if (!_waiting.Remove(request) && !_drafted.Remove(request)) _measured.Remove(request);
     }
 
     /// <summary>Assigns the waiting callers to the snapshot that has just been started.</summary>
@@ -72,8 +74,8 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     {
         foreach (var request in _drafted)
         {
-            _exports.Add(new(snapshot, disk.Snapshots.Open(snapshot), ended => context.Upkeep.Tell(new ExportEnded(ended))));
-            request.Ready(_exports[^1]);
+            _measured.Add(request);
+            Measure(request, snapshot, disk.Snapshots.Open(snapshot));
         }
 
         EndDraft();
@@ -104,6 +106,27 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
         {
             if (!hasRoom) CancelSupersededExports();
         });
+    }
+
+    /// <summary>A backup begins with its size. With index files, finding that takes a pass over them.</summary>
+    private void Measure(ExportRequest request, SnapshotFile snapshot, IFile file, IOException? damage = null)
+    {
+        if (file is ExpandedSnapshot { IsMeasured: false } expanded && damage is null && _measured.Contains(request))
+        {
+            disk.Run(() => damage = ChunkRead.Measure(expanded), () => Measure(request, snapshot, file, damage));
+        }
+        else if (_measured.Remove(request) && damage is null)
+        {
+            _exports.Add(new(snapshot, file, ended => context.Upkeep.Tell(new ExportEnded(ended))));
+            request.Ready(_exports[^1]);
+        }
+        else
+        {
+            if (damage is not null) request.Failed(QuorumError.Refused, $"{damage.Message} Save the snapshot from another member");
+            file.Dispose();
+            disk.Snapshots.Release(snapshot);
+            disk.CleanUp();
+        }
     }
 
     private void EndDraft()

@@ -1,6 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -27,10 +28,23 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     /// <summary>The last transfer whose snapshot was installed here.</summary>
     private ulong? _installedTransfer;
 
+    // A transfer that continues this node's snapshot must not discard its values. If it has no room, the next one is complete.
+    private bool _hasNamedBase;
+    private bool _lackedRoomForBase;
+
     public bool IsBusy => _incoming is not null || _watch.HasProblem;
+
+    public bool IsReceiving => _incoming is not null;
 
     /// <summary>Whether values were deleted to make room for the current transfer. Healing them would use that room again.</summary>
     public bool HasDiscarded => _incoming is { IsOpen: true, HasDiscarded: true };
+
+    public void OnBaseWanted(MemberId from)
+    {
+        var found = _lackedRoomForBase ? null : ReceivedSnapshot.FindBase(node);
+        _hasNamedBase = found is not null;
+        node.Peers.Send(from, new SnapshotBase(found?.Snapshot.Header.Index ?? 0, found?.Keys.Head.Revision ?? 0));
+    }
 
     public void OnOffer(MemberId from, SnapshotOffer offer)
     {
@@ -48,7 +62,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             return;
         }
 
-        if (_installedTransfer == offer.Transfer)
+        if (_installedTransfer == offer.Transfer && !node.IsIndexDamaged)
         {
             // The confirmation was sent but lost. The snapshot need not be sent again.
             Answer(from, offer, offer.SizeBytes, SnapshotReceipt.Arrived, null);
@@ -64,7 +78,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
         if (_incoming is { } former) Abandon(former);
         var incoming = new IncomingTransfer(from, offer, disk.Snapshots.GetPartPath(offer.Transfer), context.Now);
         _watch.Continue(isReceiving: false);
-        (_incoming, incoming.MayDiscard) = (incoming, _room.MayDiscard(from, offer));
+        (_incoming, incoming.MayDiscard) = (incoming, !_hasNamedBase && _room.MayDiscard(from, offer));
         disk.Run(() => Open(incoming), () => Flush(incoming), () => OnOpened(incoming));
     }
 
@@ -227,6 +241,10 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             // If this were reported as damage, the leader would discard its intact snapshot.
             incoming.Refusal = newer.Message;
         }
+        catch (ValueUnavailableException own)
+        {
+            incoming.Refusal = own.Message;
+        }
         catch (SnapshotDamagedException damage)
         {
             incoming.Damage = damage.Message;
@@ -255,6 +273,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Head.Metadata)
             {
                 IsNeededToApply = node.Store.Values?.Blocking is not null || node.Store.Values?.Damaged.Lost.WantedSnapshotIndex > 0,
+                IsStateDamaged = node.IsIndexDamaged,
             });
         }
     }
@@ -279,6 +298,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
         }
 
         (_incoming, _installedTransfer) = (null, incoming.Offer.Transfer);
+        _hasNamedBase = _lackedRoomForBase = false;
         _watch.OnInstalled();
         context.Storage.Tell(new InstallState(received, received.Head.Metadata));
         if (received.HasUnusedFormat) context.Storage.Tell(ValuesMoved.Instance);
@@ -288,6 +308,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     private void Refuse(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
     {
         node.StorageLogger.LogWarning("{Node} rejected the snapshot from {Member}. {Reason}", node.Name, node.NameOf(incoming.From), why);
+        if (incoming.IsDiskFull && _hasNamedBase) (_hasNamedBase, _lackedRoomForBase) = (false, true);
         if (receipt == SnapshotReceipt.Refused) _watch.OnRefused(incoming.Offer.Index, why, incoming.IsDiskFull);
         Answer(incoming.From, incoming.Offer, 0, receipt, why);
         Abandon(incoming);

@@ -1,12 +1,11 @@
-using System.Buffers.Binary;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -115,10 +114,41 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     {
         var transfer = new OutgoingTransfer(to, term, snapshot, disk.Snapshots.Open(snapshot), context.Now);
         _transfers[to] = transfer;
-        node.StorageLogger.LogInformation(
-            "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes.",
-            node.Name, node.NameOf(to), snapshot.Header.Metadata.Index, transfer.SizeBytes);
-        disk.Run(() => transfer.Id = ChunkRead.ReadTransferId(transfer.File), () => transfer.IsReady = true);
+        transfer.AwaitsBase = transfer.File is ExpandedSnapshot { IsMeasured: false };
+        if (!transfer.AwaitsBase) Prepare(transfer);
+    }
+
+    /// <summary>Members have different files for the same state, so a transfer leaves out revisions instead of files.</summary>
+    public void OnBase(MemberId from, SnapshotBase known)
+    {
+        if (_transfers.GetValueOrDefault(from) is not { AwaitsBase: true, File: ExpandedSnapshot file } transfer) return;
+        transfer.AwaitsBase = false;
+        file.Since = transfer.Snapshot.References?.Keys is FileList own && own.Continues(known.Index, known.Revision) ? known.Revision : 0;
+        Prepare(transfer);
+    }
+
+    private void Prepare(OutgoingTransfer transfer, IOException? damage = null)
+    {
+        if (!IsCurrent(transfer)) return;
+        transfer.LastHeard = transfer.LastProgress = context.Now;
+        var expanded = transfer.File as ExpandedSnapshot;
+        if (damage is not null)
+        {
+            OnNothingRead(transfer, damage);
+        }
+        else if (expanded is { IsMeasured: false })
+        {
+            disk.Run(() => damage = ChunkRead.Measure(expanded), () => Prepare(transfer, damage));
+        }
+        else
+        {
+            transfer.SizeBytes = transfer.File.Length;
+            node.StorageLogger.LogInformation(
+                "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes{Part}.",
+                node.Name, node.NameOf(transfer.To), transfer.Snapshot.Header.Index, transfer.SizeBytes,
+                expanded?.Since > 0 ? $", with only the changes after revision {expanded.Since}" : "");
+            disk.Run(() => transfer.Id = ChunkRead.ReadTransferId(transfer.File), () => transfer.IsReady = true);
+        }
     }
 
     public void Continue()
@@ -133,6 +163,8 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
                 Fail(transfer, $"no progress after byte {transfer.Acknowledged}");
             else if (transfer.IsReady)
                 SendNext(transfer, now);
+            else if (transfer.AwaitsBase && now >= transfer.NextQuestion && node.Peers.Send(transfer.To, new SnapshotBaseWanted()))
+                transfer.NextQuestion = now + OfferPeriod;
         }
     }
 
@@ -333,7 +365,12 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     public IFile File { get; } = file;
 
-    public long SizeBytes { get; } = file.Length;
+    public long SizeBytes { get; set; }
+
+    /// <summary>Whether the follower has yet to say what it has.</summary>
+    public bool AwaitsBase { get; set; }
+
+    public TimeSpan NextQuestion { get; set; }
 
     public ulong Id { get; set; }
 
@@ -364,51 +401,4 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     /// <summary>When the follower last received new bytes or lost some.</summary>
     public TimeSpan LastProgress { get; set; } = now;
-}
-
-/// <summary>Computes a checksum over a chunk's offset and bytes.</summary>
-internal static class SnapshotChunks
-{
-    public static uint ComputeCrc(long offset, ReadOnlySpan<byte> bytes)
-    {
-        Span<byte> offsetBytes = stackalloc byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(offsetBytes, offset);
-        return Crc32C.Append(Crc32C.Append(0, offsetBytes), bytes);
-    }
-}
-
-/// <summary>Reads one chunk of a snapshot that is being sent, on the disk thread.</summary>
-internal sealed class ChunkRead(IFile file, long offset, int length)
-{
-    public long Offset => offset;
-
-    /// <summary>Null if the read has failed, or has only come closer to the offset at which a transfer resumes.</summary>
-    public byte[]? Bytes { get; private set; }
-
-    /// <summary>A <see cref="ValueUnavailableException"/> or a <see cref="SnapshotDamagedException"/>, or null.</summary>
-    public IOException? Damage { get; private set; }
-
-    /// <summary>Returns the transfer id, which is the first eight bytes of the hash at the end of the stored file.</summary>
-    public static ulong ReadTransferId(IFile file)
-    {
-        var stored = (file as ExpandedSnapshot)?.Index ?? file;
-        Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];
-        stored.Read(stored.Length - hash.Length, hash);
-        return BinaryPrimitives.ReadUInt64LittleEndian(hash);
-    }
-
-    public void Run()
-    {
-        try
-        {
-            if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, UpkeepDisk.PieceBytes)) return;
-            var bytes = new byte[length];
-            file.Read(offset, bytes);
-            Bytes = bytes;
-        }
-        catch (IOException damage) when (damage is ValueUnavailableException or SnapshotDamagedException)
-        {
-            Damage = damage;
-        }
-    }
 }

@@ -13,6 +13,9 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <summary>Writes snapshots of this node's state.</summary>
 internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk disk)
 {
+    /// <summary>Only the first index file of a large store reaches this size.</summary>
+    private const long ProgressBytes = 32 << 20;
+
     private readonly ByteRateLimiter _writeRate = new(node.SnapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
     private long _previousIndex = node.Storage.Durable.Snapshot.Index;
@@ -78,7 +81,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             draft.References = draft.Head.HasReferences ? new(draft.Writer) : null;
         }
 
-        var before = draft.Writer.FileBytes;
+        var before = draft.Writer.FileBytes + draft.Capture.IndexBytes;
         draft.HasMore = draft.Capture.WriteNext(draft.References ?? (ISnapshotSink)draft.Writer, UpkeepDisk.PieceBytes);
         if (!draft.HasMore)
         {
@@ -86,7 +89,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             draft.Writer.Complete();
         }
 
-        draft.PieceBytes = draft.Writer.FileBytes - before;
+        draft.PieceBytes = draft.Writer.FileBytes + draft.Capture.IndexBytes - before;
         draft.UnflushedBytes += draft.PieceBytes;
     }
 
@@ -104,13 +107,21 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     {
         draft.IsBusy = false;
         _writeRate.Spend(draft.PieceBytes);
+        if (draft.Capture.IndexBytes / ProgressBytes > (draft.Capture.IndexBytes - draft.PieceBytes) / ProgressBytes && draft.HasMore)
+        {
+            node.StorageLogger.LogInformation(
+                "{Node} has written about {MiB} MiB of keys to an index file so far.", node.Name, draft.Capture.IndexBytes >> 20);
+        }
+
         if (draft.Failure is { } why) AbandonDraft(draft, why);
     }
 
     private void Place(SnapshotDraft draft)
     {
         draft.IsBusy = true;
-        draft.Capture.Dispose();
+
+        // Index files must stay until the snapshot that lists them is known.
+        if (draft.References?.References.Keys is null) draft.Capture.Dispose();
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
         disk.Run(
@@ -122,6 +133,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     private void OnPlaced(SnapshotDraft draft, long sizeBytes)
     {
         _draft = null;
+        draft.Capture.Dispose();
         var elapsed = context.Now - draft.StartedAt;
         node.StorageLogger.LogInformation(
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
@@ -132,6 +144,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         if (node.Disk?.MustTrim(node.View.LogSizeBytes) == true) context.Election.Tell(new EntryUnusable(_previousIndex));
         _previousIndex = draft.Head.Index;
         context.Storage.Tell(new SnapshotEnded(elapsed));
+        if (draft.References?.References is { } own && own == draft.Placed!.References) draft.Capture.OnPlaced(own);
         Placed?.Invoke(draft.Placed!);
         disk.CleanUp();
     }

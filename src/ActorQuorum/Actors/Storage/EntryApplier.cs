@@ -33,8 +33,10 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private readonly long _session = (long)node.Seed;
     private readonly Queue<ImmutableArray<Entry>> _toApply = new();
     private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
+    private readonly IndexPace _pace = new(context, node, snapshots);
     private readonly List<OwnWrite> _ownWrites = [];
     private bool _hasSkippedEntries;
+    private bool _isPaced;
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
     private IDiskThread? _worker;
@@ -52,7 +54,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// </summary>
     private long _refusedIndex;
 
-    public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _giveUps.Holds(_appliedIndex);
+    public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _isPaced || _giveUps.Holds(_appliedIndex);
 
     /// <summary>Only a sole member refuses a command by itself, and no other member can disagree with its snapshot.</summary>
     public bool AllowsSnapshot => _giveUps.AllowsSnapshot || _refusedIndex > 0;
@@ -69,7 +71,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     public void Add(ImmutableArray<Entry> entries)
     {
         _toApply.Enqueue(entries);
-        if (_toApply.Count == 1) Continue();
+        if (_toApply.Count == 1 || _isPaced) Continue();
     }
 
     public void Continue()
@@ -81,8 +83,10 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             Report();
         }
 
-        if (_toApply.Count == 0 || _isWorkerBusy || MustWait) return;
+        _isPaced = _toApply.Count > 0 && _store.IsIndexAtRest && _pace.MustWait;
+        if (_toApply.Count == 0 || _isWorkerBusy || _isPaced || MustWait) return;
         ApplySlice();
+        _pace.OnSliceApplied();
         if (_store.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
@@ -99,7 +103,14 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         _isWorkerBusy = true;
         _worker ??= context.StartDisk("worker");
         var done = new BackgroundWorkDone(context.Now);
+        background = _pace.AddFetching(background, _toApply.SelectMany(entries => entries));
         _worker.Run(background, static () => { }, () => context.Storage.Tell(done));
+    }
+
+    /// <summary>Continues if applying has waited for the index files.</summary>
+    public void EndPause()
+    {
+        if (_isPaced) Continue();
     }
 
     public void OnBackgroundWorkDone(TimeSpan startedAt)
@@ -114,7 +125,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         // A blocked node asks for a snapshot, and can get past it in the meantime if the value is healed after all.
         var metadata = install.Metadata;
-        if (metadata.Index > _appliedIndex)
+        if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && node.IsIndexDamaged))
         {
             install.Restore.Install();
             ImmutableArray<Entry> later = [.. _toApply.SelectMany(entries => entries).Where(entry => entry.Index > metadata.Index)];
@@ -128,7 +139,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             snapshots.Restart(metadata);
         }
 
-        if (node.View.State.View.Index.Sizes.DiskBytes > 0) snapshots.OnValuesMoved();
+        if (node.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) snapshots.OnValuesMoved();
         install.Restore.Release();
         context.Election.Tell(new SnapshotInstalled(metadata));
         Report(isPaused: _toApply.Count > 0);
@@ -206,7 +217,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
                 _toApply.Dequeue();
             }
 
-            if (_refusedIndex > 0 || _giveUps.Holds(_appliedIndex)) break;
+            if (_refusedIndex > 0 || _giveUps.Holds(_appliedIndex) || snapshots.WaitsForRest) break;
             if (_toApply.Count == 0 || answerBytes >= AnswerBytesPerSlice || context.Now - startedAt >= sliceTime) break;
         }
 

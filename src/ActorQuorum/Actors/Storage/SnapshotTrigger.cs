@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using Akka.Actor;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Storage;
 
@@ -43,7 +44,12 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
     public bool IsWanted => node.Snapshots is not null && node.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
-            || !Covers(_neededIndex));
+            || !Covers(_neededIndex) || (state.View.Index.Older.MemoryBytes > 0 && !_isCapturing));
+
+    public bool IsCapturing => _isCapturing;
+
+    /// <summary>Whether a snapshot is due, and can begin only between two commands.</summary>
+    public bool WaitsForRest { get; private set; }
 
     /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
     public bool IsAlone => _metadata.Membership.Members.Length == 1;
@@ -51,10 +57,10 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
 
     /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
-    private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.SizeBytes;
+    private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.MemoryBytes;
 
     /// <summary>Whether the log takes space that the store needs. A snapshot that is smaller than that log then has no pause.</summary>
-    private bool IsLogTooLong => node.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > node.View.State.SizeBytes;
+    private bool IsLogTooLong => node.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > node.View.State.MemoryBytes;
 
     /// <summary>
     /// Whether the node replays its log, and has room to finish that first. A snapshot would slow the replay down, and be outdated at once.
@@ -96,7 +102,11 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     public void TakeIfDue()
     {
-        if (_isCapturing || _applied.Index == 0 || !(_isRequested || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
+        WaitsForRest = false;
+        if (_isCapturing || _applied.Index == 0) return;
+        var isIndexFull = node.Store.IndexFullness >= 1 && context.Now >= _retryAt;
+        if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
+        if (node.Store.WantsIndexFiles && !TrySealIndex()) return;
         Restart(Metadata);
         if (node.Snapshots is null && !_isRequested)
         {
@@ -106,7 +116,20 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         }
 
         (_isCapturing, _isRequested) = (true, false);
-        context.Upkeep.Tell(new TakeSnapshot(node.Store.Capture(), _metadata));
+        context.Upkeep.Tell(new TakeSnapshot(node.Store.CaptureOwn(), _metadata));
+    }
+
+    private bool TrySealIndex()
+    {
+        WaitsForRest = !node.Store.IsIndexAtRest;
+        if (WaitsForRest) return false;
+        var state = node.View.State;
+        if (!state.View.Index.HasFiles)
+            node.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", node.Name, state.View.Index.Live);
+        node.Store.SealIndex();
+        node.View.State = node.Store.Publish(state.AppliedIndex, state.AppliedTerm);
+        node.Store.Announce();
+        return true;
     }
 
     /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>

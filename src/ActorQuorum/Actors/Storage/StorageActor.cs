@@ -40,6 +40,7 @@ internal sealed class StorageActor : TurnActor
             case PersistWork work: Persist(work); break;
             case ApplyWork(var entries): _applier.Add(entries); break;
             case GiveUpsChanged(var logged): _applier.SetGiveUps(logged); break;
+            case IndexAdvanced: _applier.EndPause(); break;
             case ApplyMore: _applier.Continue(); break;
             case BackgroundWorkDone(var startedAt): _applier.OnBackgroundWorkDone(startedAt); break;
             case AwaitIndexes(var waits):
@@ -51,7 +52,10 @@ internal sealed class StorageActor : TurnActor
             // Every turn measures the disk.
             case MeasureSpace: break;
             case Inspection inspection: inspection.AddStorage(_writer.GatheringCount, _writer.WritingCount, _waiters.ReadCount); break;
-            case SnapshotEnded(var duration): _snapshots.OnEnded(duration); break;
+            case SnapshotEnded(var duration):
+                _snapshots.OnEnded(duration);
+                _applier.EndPause();
+                break;
             case SnapshotRequested: _snapshots.Request(); break;
             case SnapshotNeeded(var index): _snapshots.Need(index); break;
             case ValuesMoved: _snapshots.OnValuesMoved(); break;
@@ -68,6 +72,7 @@ internal sealed class StorageActor : TurnActor
     {
         if (_isStopping) return;
         _writer.Start();
+        if (!_node.Store.IndexChanges.IsEmpty) _applier.FreeMemory();
         _node.Disk?.SnapshotBytes = _node.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
         var (view, space) = (_node.View, _node.Disk?.Measure() ?? DiskSpace.Enough);
         _node.Store.DiskRoomBytes = _node.Disk?.RoomBytes;

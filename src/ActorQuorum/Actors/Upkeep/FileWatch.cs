@@ -83,6 +83,7 @@ internal sealed class FileWatch
     private void CheckValueFiles(ValueStore values)
     {
         var files = values.Files.All.Where(file => !file.IsMissing && file.State != ValueFileState.Retired)
+            .Concat(_node.View.State.View.Index.Older.Files.Select(run => run.File).Where(file => !file.IsMissing))
             .Select(file => (File: file, Path: values.Files.GetPath(file.Number))).ToList();
         _valueFiles.KeepOnly(files.Select(file => file.Path));
         foreach (var path in _reported.Keys.Except(files.Select(file => file.Path)).ToList()) _reported.Remove(path);
@@ -94,10 +95,12 @@ internal sealed class FileWatch
             if (change is not null && file.Writing is not null) values.Writer.Seal();
             if (change == _reported.GetValueOrDefault(path)) continue;
             values.Files.Reopen(file);
-            values.Damaged.Suspect(ValueFiles.ToLocation(file.Number, 0));
+            if (!file.IsIndex) values.Damaged.Suspect(ValueFiles.ToLocation(file.Number, 0));
+            else if (change is not null && file.SizeBytes > 0) file.IsDamaged = true;
             _reported.Remove(path);
             if (change is null) continue;
             _reported[path] = change;
+            if (file.IsIndex) continue;
             _node.StorageLogger.LogWarning(
                 "{Node} found that {Path} {Change}. It will ask the other members for the damaged values.", _node.Name, path, change);
         }

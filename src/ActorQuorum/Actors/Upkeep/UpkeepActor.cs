@@ -63,6 +63,8 @@ internal sealed class UpkeepActor : TurnActor
             case FromPeer(var from, SnapshotOffer offer): _receiver.OnOffer(from, offer); break;
             case FromPeer(var from, SnapshotChunk chunk): _receiver.OnChunk(from, chunk); break;
             case FromPeer(var from, SnapshotWanted(var index)): _sender.OnWanted(from, index); break;
+            case FromPeer(var from, SnapshotBaseWanted): _receiver.OnBaseWanted(from); break;
+            case FromPeer(var from, SnapshotBase known): _sender.OnBase(from, known); break;
             case FromPeer { Message: ValueMessage } received: _values?.Handle(received); break;
             case SnapshotDecided(var install): _receiver.OnSnapshotDecided(install); break;
             case ExportSnapshot(var request): _exporter.OnExport(request); break;
@@ -79,7 +81,7 @@ internal sealed class UpkeepActor : TurnActor
     protected override void EndTurn()
     {
         _files?.Continue();
-        if (!_receiver.HasDiscarded) _values?.Continue();
+        if (!_receiver.HasDiscarded) _values?.Continue(_receiver.IsReceiving);
         _taker.Continue();
         _sender.Continue();
         _hasher.Continue();

@@ -2,6 +2,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using Akka.Actor;
@@ -37,22 +38,35 @@ internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk d
 
         // Leave room for the reports of reads, which someone is waiting for.
         if (_isBusy || (_suspects?.Scan ?? _all) is not { } scan || values.Damaged.Count > DamagedValues.MaxCount / 4) return;
-        if (!_rate.HasCapacity(now)) return;
+        if (node.IsIndexDamaged || !_rate.HasCapacity(now)) return;
         _isBusy = true;
         var (only, spentBytes) = (_suspects?.Files, 0L);
-        disk.Run(
-            () => spentBytes = scan.Advance(
-                node.View.State.View.Index, UpkeepDisk.PieceBytes, (version, value) => Check(version, value, only)),
-            () => OnStep(scan, spentBytes));
+        disk.Run(() => spentBytes = Advance(scan, only), () => OnStep(scan, spentBytes));
+    }
+
+    private long Advance(ValueScan scan, HashSet<int>? only)
+    {
+        try
+        {
+            return scan.Advance(node.View.State.View.Index, UpkeepDisk.PieceBytes, (version, value) => Check(version, value, only));
+        }
+        catch (ValueUnavailableException)
+        {
+            // An index file is damaged. The scan continues after the repair.
+            return 0;
+        }
     }
 
     private long Check(KeyVersion version, ValueReference value, HashSet<int>? only)
     {
-        if (only?.Contains(ValueFiles.GetNumber(value.Location)) == false) return 0;
+        if (only?.Contains(ValueFiles.GetNumber(values.Files.Healed.Resolve(value.Location))) == false) return 0;
         var buffer = BufferPool.Rent(value.Length);
         var problem = values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length));
         if (problem is null) values.Damaged.Lost.Remove(version);
-        if (problem == ValueProblem.Damaged)
+
+        // Index files keep compacted versions until they are merged.
+        var view = node.View.State.View;
+        if (problem == ValueProblem.Damaged && (!view.Index.HasFiles || LostKey.IsInUse(view, version)))
         {
             _hasFoundDamage = true;
             _ = values.Damaged.Report(version);

@@ -29,7 +29,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
 
     private readonly DamageLog _log = new(context, node, values);
-    private readonly Dictionary<StoredValue, Attempt> _attempts = [];
+    private readonly Dictionary<StoredValue, Attempt> _attempts = new(StoredValue.Identity);
     private readonly Dictionary<int, long> _givenUp = [];
     private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
     private long _number = node.FirstNumber;
@@ -105,7 +105,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
     {
         (_isWriting, var isWritten) = (true, false);
         var batch = attempts.ConvertAll(attempt => ((StoredValue)attempt.Version, attempt.Bytes));
-        disk.Run(() => isWritten = values.Writer.TryWrite(batch, caches: true), () =>
+        disk.Run(() => isWritten = TryWrite(batch), () =>
         {
             _isWriting = false;
             foreach (var attempt in attempts) End(attempt, isWritten);
@@ -115,9 +115,27 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         });
     }
 
+    private bool TryWrite(List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch)
+    {
+        var (index, healed) = (node.View.State.View.Index, values.Files.Healed);
+        if (healed.Count >= HealedValues.MaxCount && index.Older.Files is [.., var oldest])
+        {
+            oldest.File.IsBeyondHealing = true;
+            return false;
+        }
+
+        var damaged = batch.ConvertAll(item => healed.Resolve(item.Value.Reference!.Value.Location));
+        if (!values.Writer.TryWrite(batch, caches: true)) return false;
+        for (var i = 0; index.HasFiles && i < batch.Count; i++)
+            if (values.Files.Find(ValueFiles.GetNumber(damaged[i])) is not null)
+                healed.Add(damaged[i], batch[i].Value.Reference!.Value.Location);
+        return true;
+    }
+
     private void GiveUp(Attempt attempt)
     {
-        var isBlocking = values.Blocking == attempt.Version;
+        using var reads = DiskReads.Forbid();
+        var isBlocking = attempt.Version.IsSame(values.Blocking);
         var isStuck = isBlocking && values.Damaged.Lost.BlockedIndex > 0;
         if (attempt.CompactedBy.IsNone && LostKey.IsInUse(node.View.State.View, attempt.Version))
         {
@@ -153,7 +171,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
     {
         var core = node.View.Core;
         if (core.Leader != node.Self) return;
-        if (_handOver.Version != blocking) _handOver = (blocking, core.Term);
+        if (!blocking.IsSame(_handOver.Version)) _handOver = (blocking, core.Term);
         if (_handOver.Term == core.Term && TryEscape()) context.Election.Tell(HandOver.Instance);
     }
 
@@ -172,7 +190,7 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
         values.Damaged.End(attempt.Version, isHealed);
         if (isHealed) return;
         if (_givenUp.Count == 0) _nextRetry = context.Now + s_retryPause;
-        var location = attempt.Version.Reference!.Value.Location;
+        var location = values.Files.Healed.Resolve(attempt.Version.Reference!.Value.Location);
         _givenUp[ValueFiles.GetNumber(location)] = location;
     }
 
@@ -239,10 +257,10 @@ internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk dis
 
     private static ValuePiece Read(KeyValueView view, WantedValue wanted)
     {
-        if (!view.Index.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
-            return new(default, IsCompacted: view.Revision >= wanted.Revision);
         try
         {
+            if (!view.Index.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
+                return new(default, IsCompacted: view.Revision >= wanted.Revision);
             return new(found.Newest.Read(keeps: false)[Math.Min(wanted.Offset, found.Newest.ValueLength)..], IsCompacted: false);
         }
         catch (ValueUnavailableException failure)

@@ -30,17 +30,21 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// <summary>A 64th of a file: 1 MiB by default. Less garbage is not worth a pass.</summary>
     private long SmallBytes => values.Options.FileBytes / 64;
 
-    /// <summary>Four batches of values: 1 MiB by default.</summary>
-    private long StepBytes => 4L * values.Options.BatchBytes;
+    /// <summary>Whether a long read still uses a merged index file, and so the old locations of values.</summary>
+    private bool HasOldReaders =>
+        values.Files.Indexes.Where(file => file.HasReaders).Except(node.View.State.View.Index.Older.Files.Select(run => run.File)).Any();
 
-    private bool IsShort => node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsCrowded: true };
+    public bool IsShort => node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsCrowded: true };
+
+    /// <summary>With index files, the pass that is worth making. A merge then moves the values.</summary>
+    public ReclaimPass? Wanted { get; private set; }
 
     public void Continue()
     {
         if (!_isBusy && context.Now >= _nextLook) Look();
         if (_isBusy || _pass is not { } pass || !_rate.HasCapacity(context.Now)) return;
         var spentBytes = 0L;
-        Run(() => spentBytes = pass.Advance(() => node.View.State.View.Index, StepBytes), () =>
+        Run(() => spentBytes = pass.Advance(() => node.View.State.View.Index, values.Options.StepBytes), () =>
         {
             _rate.Spend(spentBytes);
             if (pass.IsFinished) End(pass);
@@ -55,7 +59,8 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
         var retired = files.FindAll(file => file.State == ValueFileState.Retired);
 
         // A snapshot that is being written may have seen a value before it was moved.
-        if (taker.DraftIndex is null && retired.Count > 0) DeleteOrRequestSnapshot(retired);
+        if (taker.DraftIndex is null && retired.Count > 0 && !HasOldReaders) DeleteOrRequestSnapshot(retired);
+        Wanted = null;
         if (_pass is null && context.Now >= _nextPass && IsWorthAPass(files.FindAll(file => file.State != ValueFileState.Retired)))
         {
             _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0)
@@ -63,6 +68,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
                 IsUrgent = IsShort,
                 SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + disk.IndexPieceBytes : 0,
             };
+            if (node.View.State.View.Index.HasFiles) (Wanted, _pass) = (_pass, null);
         }
     }
 

@@ -61,6 +61,7 @@ internal static class SettingsReader
         QuotaBytes = storage.IsNull("quota") ? null : storage.Size("quota", MiB, TiB),
         DiskQuotaBytes = storage.IsNull("disk-quota") ? null : storage.Size("disk-quota", MiB, 16 * TiB),
         CacheSizeBytes = storage.IsNull("cache-size") ? null : storage.Size("cache-size", 0, 64 * GiB),
+        IndexMemoryBytes = storage.IsNull("index-memory") ? null : storage.Size("index-memory", 64 * KiB, 64 * GiB),
         MaintenanceRateBytes = storage.Size("maintenance-rate", MiB, TiB),
     };
 

@@ -78,24 +78,22 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
     public KeyIndex Build(IReadOnlyDictionary<long, (long TtlSeconds, long Remaining)> leases)
     {
         var builder = new KeyIndexBuilder(_sizes.MinDiskBytes);
-        var keysByLease = leases.Keys.ToDictionary(id => id, _ => new List<byte[]>());
         var oldest = options.KeepsHistory ? compacted : Revision;
-        var history = new List<KeyVersion>();
         KeyVersion[] sorted = [.. _newest.Values.Where(version => version.IsLive || version.ModRevision >= oldest)];
         Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         foreach (var stored in sorted)
         {
             var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : Detach(stored);
             builder.Add(newest.Key, newest);
-            if (newest.Lease != 0) keysByLease[newest.Lease].Add(newest.Key);
             if (newest.IsLive) LargestBytes = Math.Max(LargestBytes, newest.Key.Length + newest.ValueLength);
-            for (var version = newest; version?.ModRevision >= oldest; version = version.At(version.ModRevision - 1)) history.Add(version);
         }
 
-        return new(
-            builder.Build(), builder.Live, builder.Sizes, new(history.OrderBy(version => version.ModRevision), Revision, oldest),
-            LeaseTable.Restored(leases.Select(lease =>
-                (lease.Key, lease.Value.TtlSeconds, lease.Value.Remaining, (IEnumerable<byte[]>)keysByLease[lease.Key]))));
+        var keysByLease = builder.CountKeysByLease();
+        return builder.Build(Revision, oldest, RevisionGaps.None, leases.Select(lease =>
+            new Lease(lease.Key, lease.Value.TtlSeconds, keysByLease.GetValueOrDefault(lease.Key))
+            {
+                RemainingMilliseconds = lease.Value.Remaining,
+            }));
     }
 
     private static (long CreateRevision, long Version) GetNextNumbers(KeyVersion? older, long revision) =>

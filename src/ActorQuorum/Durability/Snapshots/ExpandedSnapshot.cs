@@ -5,7 +5,7 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Durability.Snapshots;
 
 /// <summary>
-/// Reads a snapshot of format 2 as a file of format 1, with its values in place. That file never exists: its bytes are produced as they
+/// Reads a snapshot of format 2 as a file of format 1, with its keys and values in place. Its bytes are produced only as they
 /// are read, and are the same each time. Reading backwards starts again from the beginning, unless the bytes are among the last
 /// <see cref="KeptBytes"/>. This class is not thread-safe.
 /// </summary>
@@ -17,13 +17,43 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
     /// <summary>More than a transfer has in flight.</summary>
     private const int KeptBytes = 512 << 10;
 
+    private readonly int _headerBytes = snapshot.Header.ToBytes().Length;
     private readonly SnapshotHeader _header = snapshot.Header with { HasReferences = false };
     private Expansion? _expansion;
+    private (ReferenceReader Reader, IStateCapture Keys, CountingSink Sink)? _measuring;
+    private long? _stateBytes = snapshot.References!.Keys is null ? snapshot.References.StateBytes : null;
 
     /// <summary>The file of format 2.</summary>
     public IFile Index => index;
 
-    public override long Length { get; } = SnapshotFormat.GetFileLength(snapshot.Header.ToBytes().Length, snapshot.References!.StateBytes);
+    /// <summary>See <see cref="IFileList.Expand"/>. Set it before anything is measured or read.</summary>
+    public long? Since { get; set; }
+
+    public bool IsMeasured => _stateBytes is not null;
+
+    /// <summary>Getting it reads all keys, unless <see cref="Measure"/> has done that.</summary>
+    public override long Length
+    {
+        get
+        {
+            while (_stateBytes is null) Measure(int.MaxValue);
+            return SnapshotFormat.GetFileLength(_headerBytes, _stateBytes.Value);
+        }
+    }
+
+    /// <summary>Takes a step toward <see cref="IsMeasured"/>. It reads index files, but no values.</summary>
+    /// <inheritdoc cref="Read"/>
+    public void Measure(int budgetBytes)
+    {
+        if (IsMeasured) return;
+        if (_measuring is null && OpenState() is var state) _measuring = (state, snapshot.References!.Keys!.Expand(state, Since), new());
+
+        // After an exception, the next step must start again.
+        var (reader, keys, sink) = _measuring!.Value;
+        _measuring = null;
+        if (keys.WriteNext(sink, budgetBytes)) _measuring = (reader, keys, sink);
+        else _stateBytes = sink.TotalBytes + reader.ReadRest().Length + snapshot.References!.StateBytes - reader.References.StateBytes;
+    }
 
     /// <summary>Moves about <paramref name="budgetBytes"/> toward an offset. Returns true if a read there is cheap.</summary>
     /// <inheritdoc cref="Read"/>
@@ -45,24 +75,34 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
         if (_expansion is null || start < _expansion.Window.Start)
         {
             _expansion?.Writer.Dispose();
-            var window = new FileWindow();
-            _expansion = new(new(new SnapshotReader(index, snapshot.Path, withHash: false), values), new(window, _header), window);
+            var (window, state) = (new FileWindow(), OpenState());
+            _expansion = new(state, new(window, _header), window, snapshot.References!.Keys?.Expand(state, Since));
         }
 
-        var (reader, writer, output) = _expansion;
+        var (reader, writer, output, keys) = _expansion;
         output.KeepFrom = start - keptBytes;
 
         // After an exception in the middle of a run, the next read must start again.
         _expansion = null;
         for (var first = output.Length; output.Length < end && output.Length - first < budgetBytes;)
         {
-            if (writer.WrittenBytes == snapshot.References!.StateBytes) writer.Complete();
-            else CopyRun(reader, writer);
+            if (keys is null)
+            {
+                if (reader.References.StateBytes == snapshot.References!.StateBytes) writer.Complete();
+                else CopyRun(reader, writer);
+            }
+            else if (!keys.WriteNext(writer, ReferenceWriter.MaxRunBytes))
+            {
+                writer.Write(reader.ReadRest());
+                keys = null;
+            }
         }
 
-        _expansion = new(reader, writer, output);
+        _expansion = new(reader, writer, output, keys);
         return output;
     }
+
+    private ReferenceReader OpenState() => new(new SnapshotReader(index, snapshot.Path, withHash: false), values);
 
     private void CopyRun(ReferenceReader reader, SnapshotWriter writer)
     {
@@ -74,5 +114,18 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
         BufferPool.Return(buffer);
     }
 
-    private sealed record Expansion(ReferenceReader Reader, SnapshotWriter Writer, FileWindow Window);
+    private sealed record Expansion(ReferenceReader Reader, SnapshotWriter Writer, FileWindow Window, IStateCapture? Keys);
+
+    private sealed class CountingSink : ISnapshotSink
+    {
+        private long _valueBytes;
+
+        public long WrittenBytes { get; private set; }
+
+        public long TotalBytes => WrittenBytes + _valueBytes;
+
+        public void Write(ReadOnlySpan<byte> bytes) => WrittenBytes += bytes.Length;
+
+        public void WriteValue(StoredValue value) => _valueBytes += value.ValueLength;
+    }
 }

@@ -16,6 +16,8 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
     private int _consumed;
     private ValueReference? _reference;
 
+    public ValueStore? Values => values;
+
     public SnapshotReferences References { get; } = new();
 
     /// <summary>The value files that are missing or too short.</summary>
@@ -46,9 +48,22 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
         if (_consumed < _length || _reference is not { } reference) return null;
         if (reference.Length != length) throw Damaged($"a value of {length} bytes refers to {reference.Length} bytes");
         _reference = null;
-        if (values!.Files.Open(reference.Location, reference.Length)) return reference;
-        if (IncompleteFiles.Add(ValueFiles.GetNumber(reference.Location))) values.Damaged.Suspect(reference.Location);
+        OpenValueFile(reference.Location, reference.Length);
         return reference;
+    }
+
+    /// <summary>Notes that the state needs these bytes of a value file.</summary>
+    public void OpenValueFile(long location, int length)
+    {
+        References.Files.Add(ValueFiles.GetNumber(location));
+        if (!values!.Files.Open(location, length) && IncompleteFiles.Add(ValueFiles.GetNumber(location))) values.Damaged.Suspect(location);
+    }
+
+    /// <summary>Returns what is left of the current run.</summary>
+    public ReadOnlySpan<byte> ReadRest()
+    {
+        (var start, _consumed) = (_consumed, _length);
+        return _run.AsSpan(start.._length);
     }
 
     /// <summary>Returns the bytes of the next run, which are valid until the next call, and the reference after them.</summary>

@@ -6,11 +6,23 @@ namespace ActorQuorum.Durability.Snapshots;
 /// <summary>The references of a snapshot of format 2.</summary>
 internal sealed class SnapshotReferences
 {
-    /// <summary>The numbers of the value files.</summary>
+    /// <summary>The numbers of the value files and index files.</summary>
     public HashSet<int> Files { get; } = [];
 
     /// <summary>The length of the state with all its values in place.</summary>
     public long StateBytes { get; set; }
+
+    /// <summary>Null unless the state lists index files instead of keys.</summary>
+    public IFileList? Keys { get; set; }
+}
+
+/// <summary>The index files of a snapshot.</summary>
+internal interface IFileList
+{
+    /// <summary>Reads the state up to the end of the list, and returns what replaces that part in a backup or a transfer.</summary>
+    /// <param name="state">The start of the state.</param>
+    /// <param name="since">Null for a backup. For a transfer, the revision up to which the receiver has the keys.</param>
+    IStateCapture Expand(ReferenceReader state, long? since);
 }
 
 /// <summary>

@@ -14,6 +14,14 @@ internal interface IStateCapture : IDisposable
     /// <summary>Whether the state has values on the disk, and its feature level allows a snapshot to refer to them.</summary>
     bool AllowsReferences { get; }
 
+    /// <summary>About how much it has written to index files.</summary>
+    long IndexBytes => 0;
+
+    /// <summary>Called in the UpkeepActor if this state has become the node's newest snapshot.</summary>
+    void OnPlaced(SnapshotReferences references)
+    {
+    }
+
     /// <summary>Writes the next part of the state, which can slightly exceed <paramref name="budgetBytes"/>.</summary>
     /// <returns>Whether there is more to write.</returns>
     bool WriteNext(ISnapshotSink sink, long budgetBytes);

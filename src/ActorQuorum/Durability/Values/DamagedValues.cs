@@ -7,7 +7,7 @@ internal sealed class DamagedValues
     public const int MaxCount = 4096;
 
     private readonly Lock _gate = new();
-    private readonly OrderedDictionary<StoredValue, TaskCompletionSource<bool>> _values = [];
+    private readonly OrderedDictionary<StoredValue, TaskCompletionSource<bool>> _values = new(StoredValue.Identity);
     private readonly SortedSet<int> _suspects = [];
     private long _healed;
     private long _found;

@@ -6,8 +6,14 @@ namespace ActorQuorum.Durability.Values;
 /// </summary>
 internal readonly ref struct DiskReads
 {
+    /// <summary>Reading this many blocks of the index takes milliseconds, even if they are cached.</summary>
+    private const int MaxBlocks = 4096;
+
     [ThreadStatic]
     private static bool t_areForbidden;
+
+    [ThreadStatic]
+    private static int t_blocks;
 
     /// <summary>Null unless <see cref="TryWithout"/> is running.</summary>
     [ThreadStatic]
@@ -15,7 +21,8 @@ internal readonly ref struct DiskReads
 
     private readonly bool _wereForbidden;
 
-    private DiskReads(bool areForbidden) => (_wereForbidden, t_areForbidden) = (t_areForbidden, areForbidden);
+    private DiskReads(bool areForbidden) =>
+        (_wereForbidden, t_areForbidden, t_blocks) = (t_areForbidden, areForbidden, t_areForbidden ? t_blocks : 0);
 
     public static bool AreForbidden => t_areForbidden;
 
@@ -38,6 +45,11 @@ internal readonly ref struct DiskReads
             var result = read(state);
             return t_hasMissed.Value ? null : result;
         }
+        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.NotCached)
+        {
+            // A scan of the index cannot go on without its next block.
+            return null;
+        }
         finally
         {
             t_hasMissed = null;
@@ -46,12 +58,20 @@ internal readonly ref struct DiskReads
 
     /// <summary>Reports that a value needs the disk while that is forbidden.</summary>
     /// <exception cref="ValueUnavailableException">The read does not run in <see cref="TryWithout"/>.</exception>
-    public static void Miss(StoredValue value, Span<byte> into)
+    public static void Miss(StoredValue? value, Span<byte> into)
     {
-        if (t_hasMissed is null) throw new ValueUnavailableException(ValueProblem.NotCached, value, "The value is not cached.");
+        if (t_hasMissed is null) throw NotCached(value);
         t_hasMissed = true;
         into.Clear();
     }
+
+    /// <summary>Counts a block of the index. Work that reads too many is repeated on another thread, as after a miss.</summary>
+    public static void CountBlock()
+    {
+        if (t_areForbidden && ++t_blocks > MaxBlocks) throw NotCached();
+    }
+
+    public static ValueUnavailableException NotCached(StoredValue? value = null) => new(ValueProblem.NotCached, value, "It is not cached.");
 
     public void Dispose() => t_areForbidden = _wereForbidden;
 }

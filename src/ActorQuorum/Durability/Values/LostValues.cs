@@ -9,7 +9,7 @@ internal sealed class LostValues
     private readonly Lock _gate = new();
 
     /// <summary>The location at which each value was lost.</summary>
-    private readonly Dictionary<StoredValue, long> _values = [];
+    private readonly Dictionary<StoredValue, long> _values = new(StoredValue.Identity);
     private volatile int _count;
     private long _blockedIndex;
     private long _wantedSnapshotIndex;

@@ -42,6 +42,10 @@ internal abstract class StoredValue
     /// <summary>Shares the bytes of another value, without reading them. The two then move together.</summary>
     protected StoredValue(StoredValue other) => (_holder, ValueLength) = (other.Origin ?? other, other.ValueLength);
 
+    /// <summary>Each read of an index file creates new objects for the same values. This comparer recognizes them.</summary>
+    public static IEqualityComparer<StoredValue> Identity { get; } =
+        EqualityComparer<StoredValue>.Create((left, right) => left!.IsSame(right), value => value.OwnerHash);
+
     public int ValueLength { get; }
 
     /// <summary>The bytes. Getting them can read the disk.</summary>
@@ -55,10 +59,14 @@ internal abstract class StoredValue
     /// <summary>The checksum of the bytes. Getting it never reads the disk.</summary>
     public uint Crc => _holder is byte[] bytes ? Crc32C.Append(0, bytes) : Origin?.Crc ?? _crc;
 
+    protected virtual int OwnerHash => 0;
+
     private StoredValue? Origin => _holder as StoredValue;
 
     /// <summary>The bytes, or their source.</summary>
     private object Holder => _holder is var holder && holder is StoredValue origin ? origin._holder : holder;
+
+    public virtual bool IsSame(StoredValue? other) => ReferenceEquals(this, other);
 
     /// <inheritdoc cref="Value"/>
     public ReadOnlyMemory<byte> Read(bool keeps)

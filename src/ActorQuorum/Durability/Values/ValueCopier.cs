@@ -41,12 +41,19 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
     {
         if (known.Length != value.Length || store.Files.Find(ValueFiles.GetNumber(known.Location)) is not { } file) return false;
         if (file.State != ValueFileState.Sealed && !_shared.Contains(file)) return false;
+        if (store.Files.Healed.Resolve(known.Location) != known.Location) return false;
         var buffer = BufferPool.Rent(value.Length);
         var stored = buffer.AsSpan(0, value.Length);
         var isEqual = store.Files.Read(known.Location, known.Crc, stored) is null && stored.SequenceEqual(value);
         BufferPool.Return(buffer);
-        if (isEqual && _shared.Add(file)) store.Files.Hold(file);
+        if (isEqual) Share(file);
         return isEqual;
+    }
+
+    /// <summary>Keeps a complete file that the new snapshot takes over.</summary>
+    public void Share(ValueFile file)
+    {
+        if (_shared.Add(file)) store.Files.Hold(file);
     }
 
     /// <summary>Makes all values durable.</summary>
@@ -62,6 +69,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
     /// <summary>Lets the files be reclaimed. The published state must reach all of their values that are still needed.</summary>
     public void Release()
     {
+        _file?.EndWriting();
         foreach (var file in _created.Concat(_shared)) file.State = ValueFileState.Sealed;
         _created.Clear();
         _shared.Clear();

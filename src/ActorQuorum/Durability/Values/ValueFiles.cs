@@ -5,55 +5,14 @@ using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Values;
 
-internal enum ValueFileState
-{
-    /// <summary>The file is being written, or belongs to a snapshot that is not installed yet.</summary>
-    Open,
-
-    Sealed,
-
-    /// <summary>The store no longer uses the file. A snapshot may still refer to it.</summary>
-    Retired,
-}
-
-internal sealed class ValueFile(int number)
-{
-    private long _sizeBytes;
-
-    /// <summary>The number in the file's name. It is never used twice while a snapshot refers to it.</summary>
-    public int Number => number;
-
-    public ValueFileState State { get; set; }
-
-    /// <summary>The handle for appending, until the file is complete. Only the writing thread uses it.</summary>
-    public IFile? Writing { get; set; }
-
-    /// <summary>Whether the file did not exist at the start, or was discarded. Its values count as damaged.</summary>
-    public bool IsMissing { get; set; }
-
-    /// <summary>Whether the file was deleted, or its node has stopped.</summary>
-    public bool IsClosed { get; set; }
-
-    public long SizeBytes
-    {
-        get => Volatile.Read(ref _sizeBytes);
-        set => Volatile.Write(ref _sizeBytes, value);
-    }
-
-    public void EndWriting()
-    {
-        Writing?.Dispose();
-        Writing = null;
-    }
-}
-
 /// <summary>
-/// The files that hold values (docs/internals/storage.md, "Values"). A file is a sequence of values and nothing else, and is only appended
-/// to. One thread creates and deletes files, and any thread can read them. Only a bounded number of them is open.
+/// The files that a snapshot can refer to: value files and index files (docs/internals/storage.md). They share their numbers and a bounded
+/// set of descriptors, and are only appended to. Each file has one writer, and any thread can read it.
 /// </summary>
 internal sealed class ValueFiles : IDisposable
 {
     public const string Suffix = ".val";
+    public const string IndexSuffix = ".idx";
 
     private const int Digits = 10;
 
@@ -63,6 +22,7 @@ internal sealed class ValueFiles : IDisposable
     private readonly OpenValueFiles _open;
     private int _reservedDescriptors;
     private int _lastNumber;
+    private long _lowestCacheLocation;
 
     public ValueFiles(IFileSystem files, string directory)
     {
@@ -77,7 +37,12 @@ internal sealed class ValueFiles : IDisposable
 
     public bool IsEmpty => _files.IsEmpty;
 
-    public IEnumerable<ValueFile> All => _files.Select(file => file.Value).OrderBy(file => file.Number);
+    /// <summary>The value files.</summary>
+    public IEnumerable<ValueFile> All => List(isIndex: false);
+
+    public IEnumerable<ValueFile> Indexes => List(isIndex: true);
+
+    public HealedValues Healed { get; } = new();
 
     public long SizeBytes => _files.Sum(file => file.Value.SizeBytes);
 
@@ -89,12 +54,15 @@ internal sealed class ValueFiles : IDisposable
     public static int GetNumber(long location) => (int)(location >> 32);
 
     public static int? ParseNumber(string name) =>
-        name.Length == Digits + Suffix.Length && name.EndsWith(Suffix, StringComparison.Ordinal)
+        name.Length == Digits + Suffix.Length && name.AsSpan(Digits) is Suffix or IndexSuffix
         && int.TryParse(name.AsSpan(0, Digits), NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number > 0
             ? number
             : null;
 
-    public string GetPath(int number) => Path.Combine(_directory, number.ToString("D10", CultureInfo.InvariantCulture) + Suffix);
+    public string GetPath(int number) => GetPath(number, Find(number) is { IsIndex: true });
+
+    public string GetPath(int number, bool isIndex) =>
+        Path.Combine(_directory, number.ToString("D10", CultureInfo.InvariantCulture) + (isIndex ? IndexSuffix : Suffix));
 
     public string Describe(long location) => $"{GetPath(GetNumber(location))} at offset {(uint)location}";
 
@@ -102,26 +70,26 @@ internal sealed class ValueFiles : IDisposable
     public long GetFreeBytes() => _fileSystem.GetFreeBytes(Path.GetDirectoryName(_directory)!);
 
     /// <summary>Adds a file that a snapshot refers to. Returns false if it is missing, or ends before the value does.</summary>
-    public bool Open(long location, int length)
-    {
-        var number = GetNumber(location);
-        if (!_files.TryGetValue(number, out var file))
-        {
-            using var handle = TryOpen(number);
-            _files[number] = file = new(number)
-            {
-                IsMissing = handle is null, SizeBytes = handle?.Length ?? 0, State = ValueFileState.Sealed,
-            };
-            _lastNumber = Math.Max(_lastNumber, number);
-        }
+    public bool Open(long location, int length) => (uint)location + (long)length <= Open(GetNumber(location), isIndex: false).SizeBytes;
 
-        return (uint)location + (long)length <= file.SizeBytes;
+    /// <summary>Adds an index file that a snapshot refers to. It counts as damaged if it is missing or too short.</summary>
+    public ValueFile OpenIndex(int number, long sizeBytes)
+    {
+        if (Find(number) is { } known) return known;
+        var file = Open(number, isIndex: true);
+        file.IsDamaged = file.SizeBytes < sizeBytes;
+        AssignCacheRange(file, sizeBytes);
+        return file;
     }
 
-    /// <summary>Returns the size of all files, and of the largest one.</summary>
+    public void AssignCacheRange(ValueFile file, long sizeBytes) =>
+        file.CacheLocation = Interlocked.Add(ref _lowestCacheLocation, -sizeBytes);
+
+    /// <summary>Returns the size of all files, and of the largest value file.</summary>
     public (long TotalBytes, long LargestBytes) Measure() => _files.Aggregate(
         (Total: 0L, Largest: 0L),
-        static (sizes, file) => (sizes.Total + file.Value.SizeBytes, Math.Max(sizes.Largest, file.Value.SizeBytes)));
+        static (sizes, file) =>
+            (sizes.Total + file.Value.SizeBytes, Math.Max(sizes.Largest, file.Value.IsIndex ? 0 : file.Value.SizeBytes)));
 
     /// <inheritdoc cref="OpenValueFiles.Reopen"/>
     public void Reopen(ValueFile file) => _open.Reopen(file);
@@ -132,11 +100,11 @@ internal sealed class ValueFiles : IDisposable
     public void Hold(ValueFile file) => (file.State, HoldCount) = (ValueFileState.Open, HoldCount + 1);
 
     /// <summary>Creates a file durably. An existing file is never appended to, because a crash may have torn its end.</summary>
-    public ValueFile Create()
+    public ValueFile Create(bool isIndex = false)
     {
         _fileSystem.CreateDirectory(_directory);
-        var number = checked(++_lastNumber);
-        var file = _files[number] = new(number) { Writing = _fileSystem.Open(GetPath(number), create: true) };
+        var number = checked((int)(uint)Interlocked.Increment(ref _lastNumber));
+        var file = _files[number] = new(number) { IsIndex = isIndex, Writing = _fileSystem.Open(GetPath(number, isIndex), create: true) };
         _fileSystem.FlushDirectory(_directory);
         return file;
     }
@@ -144,12 +112,18 @@ internal sealed class ValueFiles : IDisposable
     /// <summary>Reads a value from its file, and verifies it. Returns null if it is intact.</summary>
     public ValueProblem? Read(long location, uint crc, Span<byte> into)
     {
-        if (!_files.TryGetValue(GetNumber(location), out var file)) return ValueProblem.Gone;
+        location = Healed.Resolve(location);
+        return _files.TryGetValue(GetNumber(location), out var file) ? Read(file, (uint)location, crc, into) : ValueProblem.Gone;
+    }
+
+    /// <summary>Reads a part of a file, and verifies it if it has a checksum. Returns null if it is intact.</summary>
+    public ValueProblem? Read(ValueFile file, long offset, uint? crc, Span<byte> into)
+    {
         if (file.IsMissing) return ValueProblem.Damaged;
         try
         {
-            var count = _open.Read(file, (uint)location, into);
-            return count == into.Length && Crc32C.Append(0, into) == crc ? null : ValueProblem.Damaged;
+            var count = _open.Read(file, offset, into);
+            return count == into.Length && (crc is null || Crc32C.Append(0, into) == crc) ? null : ValueProblem.Damaged;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
@@ -158,15 +132,15 @@ internal sealed class ValueFiles : IDisposable
     }
 
     /// <summary>Reads and verifies a small value if that needs no wait: its file is open, and the system has cached its bytes.</summary>
-    public bool TryReadAtOnce(long location, uint crc, Span<byte> into) =>
-        into.Length <= MemoryBudget.SmallBytes && _open.TryReadAtOnce(GetNumber(location), (uint)location, into)
-        && Crc32C.Append(0, into) == crc;
+    public bool TryReadAtOnce(int number, long offset, uint crc, Span<byte> into) =>
+        into.Length <= MemoryBudget.SmallBytes && _open.TryReadAtOnce(number, offset, into) && Crc32C.Append(0, into) == crc;
 
     public void Delete(ValueFile file)
     {
         _files.TryRemove(file.Number, out _);
         Close(file);
-        if (!file.IsMissing) _fileSystem.Delete(GetPath(file.Number));
+        Healed.Forget(file.Number);
+        if (!file.IsMissing) _fileSystem.Delete(GetPath(file.Number, file.IsIndex));
     }
 
     /// <summary>Deletes a file whose values are still in use, to make room for a snapshot that replaces them.</summary>
@@ -183,12 +157,12 @@ internal sealed class ValueFiles : IDisposable
     {
         foreach (var name in _fileSystem.ListIfExists(_directory))
             if (ParseNumber(name) is { } number && !_files.ContainsKey(number))
-                _fileSystem.Delete(GetPath(number));
+                _fileSystem.Delete(Path.Combine(_directory, name));
     }
 
     public void Dispose()
     {
-        foreach (var file in All) Close(file);
+        foreach (var file in All.Concat(Indexes)) Close(file);
         _files.Clear();
         _fileSystem.Descriptors.Reserve(-Interlocked.Exchange(ref _reservedDescriptors, 0));
     }
@@ -199,11 +173,25 @@ internal sealed class ValueFiles : IDisposable
         file.Writing?.Dispose();
     }
 
-    private IFile? TryOpen(int number)
+    private IEnumerable<ValueFile> List(bool isIndex) =>
+        _files.Select(file => file.Value).Where(file => file.IsIndex == isIndex).OrderBy(file => file.Number);
+
+    private ValueFile Open(int number, bool isIndex)
+    {
+        if (_files.TryGetValue(number, out var file)) return file;
+        using var handle = TryOpen(GetPath(number, isIndex));
+        if (number > _lastNumber) _lastNumber = number;
+        return _files[number] = new(number)
+        {
+            IsIndex = isIndex, IsMissing = handle is null, SizeBytes = handle?.Length ?? 0, State = ValueFileState.Sealed,
+        };
+    }
+
+    private IFile? TryOpen(string path)
     {
         try
         {
-            return _fileSystem.OpenRead(GetPath(number));
+            return _fileSystem.OpenRead(path);
         }
         catch (IOException e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {

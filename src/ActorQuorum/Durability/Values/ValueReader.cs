@@ -33,6 +33,10 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
             {
                 return await read().ConfigureAwait(false);
             }
+            catch (ValueUnavailableException e) when (e is { Problem: ValueProblem.Damaged, Value: null })
+            {
+                throw IndexDamaged(e);
+            }
             catch (ValueUnavailableException e) when (store is not null && e is { Problem: ValueProblem.Damaged, Value: { } value })
             {
                 var left = timeout - time.GetElapsedTime(startedAt);
@@ -51,10 +55,19 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         }
     }
 
+    /// <summary>Runs work that reads the disk between its awaits.</summary>
+    public Task<T> RunBlockingAsync<T>(Func<Task<T>> work) =>
+        store is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _threads).Unwrap();
+
+    public static QuorumException IndexDamaged(ValueUnavailableException damage) => new(
+        QuorumError.TimedOut, "the key index on this member's disk is damaged; ask another member, and see `aq status`", damage);
+
     private static QuorumException TimedOut(ValueUnavailableException damage) => new(
         QuorumError.TimedOut,
         "values on this member's disk are damaged, and it is getting them from the others; retry, or ask another member", damage);
 
-    private Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken) =>
-        RetryAsync(() => _threads.RunAsync(() => read(state), cancellationToken), cancellationToken);
+    public Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken) =>
+        RetryAsync(
+            () => store is null ? Task.FromResult(read(state)) : _threads.RunAsync(() => read(state), cancellationToken),
+            cancellationToken);
 }

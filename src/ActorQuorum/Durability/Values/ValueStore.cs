@@ -49,7 +49,8 @@ internal sealed class ValueStore : ValueSource, IDisposable
             if (Cache.TryCopy(location, into)) return;
             if (DiskReads.AreForbidden)
             {
-                if (DiskReads.HasMissed || !Files.TryReadAtOnce(location, crc, into)) DiskReads.Miss(value, into);
+                var isRead = !DiskReads.HasMissed && Files.TryReadAtOnce(ValueFiles.GetNumber(location), (uint)location, crc, into);
+                if (!isRead) DiskReads.Miss(value, into);
                 else if (keeps) Cache.Add(location, into);
                 return;
             }
@@ -74,6 +75,38 @@ internal sealed class ValueStore : ValueSource, IDisposable
         if (Files.Read(location, crc, into) is { } problem) throw Unavailable(problem, null, location);
     }
 
+    /// <summary>Reads a block of an index file. Returns false after a miss in <see cref="DiskReads.TryWithout"/>.</summary>
+    /// <exception cref="ValueUnavailableException">The block cannot be read now.</exception>
+    public bool TryReadBlock(ValueFile file, long offset, uint crc, Span<byte> into, bool keeps)
+    {
+        DiskReads.CountBlock();
+
+        // A read that has missed a block must not find it in its second pass.
+        if (DiskReads.HasMissed) return false;
+        if (Cache.TryCopy(file.CacheLocation + offset, into)) return true;
+        if (DiskReads.AreForbidden)
+        {
+            if (!Files.TryReadAtOnce(file.Number, offset, crc, into)) DiskReads.Miss(null, into);
+            if (DiskReads.HasMissed) return false;
+        }
+        else if (Files.Read(file, offset, crc, into) is { } problem)
+        {
+            if (problem == ValueProblem.Gone) throw new ValueUnavailableException(problem, null, "The index file has been replaced.");
+            file.IsDamaged = true;
+            throw new ValueUnavailableException(
+                problem, null, $"The key index is damaged: {Files.GetPath(file.Number)} at offset {offset} lacks the expected bytes.");
+        }
+
+        if (keeps) Cache.Add(file.CacheLocation + offset, into);
+        return true;
+    }
+
+    /// <exception cref="DiskFullException">Writing this many bytes would use the reserve.</exception>
+    public void RequireRoom(long bytes)
+    {
+        if (Files.GetFreeBytes() - bytes < Options.ReserveBytes) throw new DiskFullException("the key index");
+    }
+
     public bool TryReadCached(long location, uint crc, Span<byte> into) => Cache.TryCopy(location, into) && Crc32C.Append(0, into) == crc;
 
     /// <summary>Returns the size at which a new file ends.</summary>
@@ -84,7 +117,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
     private ValueUnavailableException Unavailable(ValueProblem problem, StoredValue? value, long location)
     {
         if (problem == ValueProblem.Gone) return new(problem, value, "The value has been compacted, or its node has stopped.");
-        Damaged.Suspect(location);
+        Damaged.Suspect(Files.Healed.Resolve(location));
         return new(problem, value, $"A value is damaged: {Files.Describe(location)} does not have the expected bytes.");
     }
 }
@@ -98,10 +131,19 @@ internal sealed record ValueStoreOptions
     /// <summary>New values are written when they have reached this total size, or for a snapshot.</summary>
     public int BatchBytes { get; init; } = 256 << 10;
 
+    /// <summary>How much one step of reclaiming or merging handles: 1 MiB by default.</summary>
+    public int StepBytes => 4 * BatchBytes;
+
     /// <summary>The size at which a small store starts a new file.</summary>
     public long FileBytes { get; init; } = 64L << 20;
 
     public long CacheBytes { get; init; }
+
+    /// <summary>Recent changes to keys move to an index file when they take this much memory.</summary>
+    public long IndexMemoryBytes { get; init; } = 32L << 20;
+
+    /// <summary>The size at which a block of an index file ends. At most 64 KiB.</summary>
+    public int BlockBytes { get; init; } = 2 << 10;
 
     /// <summary>Values are not written if less than this would remain free on the disk.</summary>
     public long ReserveBytes { get; init; }

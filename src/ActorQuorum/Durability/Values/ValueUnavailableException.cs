@@ -17,6 +17,6 @@ internal sealed class ValueUnavailableException(ValueProblem problem, StoredValu
 {
     public ValueProblem Problem => problem;
 
-    /// <summary>Null if the value was read for a snapshot file, which knows only its location.</summary>
+    /// <summary>Null for a block of an index file, and for a value of which a snapshot file knows only the location.</summary>
     public StoredValue? Value => value;
 }

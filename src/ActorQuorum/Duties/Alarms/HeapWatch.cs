@@ -36,7 +36,7 @@ internal sealed class HeapWatch : IDuty
     {
         if (_node.Memory.Account is not { } account) return;
         var values = _node.View.Values;
-        var heldBytes = _context.State.SizeBytes + (values is null ? 0 : values.Cache.UsedBytes)
+        var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes)
             + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes);
         var (nodes, othersBytes) = account.Report(this, heldBytes);
 

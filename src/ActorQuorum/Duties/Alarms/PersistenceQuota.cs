@@ -1,6 +1,8 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 
@@ -20,9 +22,9 @@ internal static class PersistenceQuota
     {
         var index = state.View.Index;
         var (liveBytes, limitBytes) = (index.Sizes.LatestBytes, state.QuotaBytes / 100 * SharePercent);
-        var setting = liveBytes < limitBytes ? "storage.disk-quota" : "storage.quota";
-        if (liveBytes < limitBytes)
-            (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestDiskBytes, state.DiskQuotaBytes / 100 * SharePercent);
+        var isWithinMemory = liveBytes < limitBytes || !state.CountsAllKeys;
+        var setting = isWithinMemory ? "storage.disk-quota" : "storage.quota";
+        if (isWithinMemory) (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestDiskBytes, state.DiskQuotaBytes / 100 * SharePercent);
         if ((liveBytes < limitBytes && !isDiskLow) || !Grows(command, index)) return null;
         var reason = isDiskLow
             ? "the leader's disk has less than twice storage.reserve free, which is kept for leases and locks"
@@ -52,5 +54,8 @@ internal static class PersistenceQuota
     /// <summary>A put that shortens a value passes, because the journal deletes part of an atomic write in this way.</summary>
     private static bool PutGrows(ReadOnlyMemory<byte> request, KeyIndexRoot index) =>
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(KeyRoot)
-        && !(index.TryFind(put.Key.Span, out var found) && put.Value.Length < found.Newest.ValueLength);
+        && !(put.Value.Length < DiskReads.TryWithout((index, put.Key), Find)?.ValueLength);
+
+    private static KeyVersion Find((KeyIndexRoot Index, ReadOnlyMemory<byte> Key) search) =>
+        search.Index.TryFind(search.Key.Span, out var found) ? found.Newest : null!;
 }

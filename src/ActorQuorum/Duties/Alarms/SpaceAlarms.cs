@@ -1,9 +1,13 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
 
@@ -17,6 +21,9 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 {
     /// <summary>The maximum command size while space is low. Large enough for any reasonable delete.</summary>
     private const int MaxLowSpaceCommandBytes = 64 << 10;
+
+    /// <summary>Counts have 32 bits, and pending commands can add more keys.</summary>
+    private const int MaxKeys = 2_000_000_000;
 
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
@@ -75,10 +82,12 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
         if (PersistenceQuota.Admit(request.Payload, state, _node.Disk is { IsNearReserve: true }) is { } hold) return hold;
+        if (state.View.Index.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
+            return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
         if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
-            return null;
+            return state.View.Index.HasFiles ? AdmitDelete(request.Payload, state.View.Index) : null;
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
@@ -90,6 +99,18 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys";
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
+    }
+
+    /// <summary>A huge delete writes its tombstones to an index file. Without room for that, it would block all later commands.</summary>
+    private Hold? AdmitDelete(ReadOnlyMemory<byte> command, KeyIndexRoot index)
+    {
+        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;
+        if (DeleteRangeFields.Read(request, out var delete) is not null) return null;
+        var count = DiskReads.TryWithout(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
+        var (sizeBytes, log) = (count * (index.Sizes.LatestBytes / Math.Max(1, index.Live)), _node.Options.Log);
+        return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _node.Disk?.FreeBytes - (log.ReserveBytes / 2)
+            ? new(QuorumError.NoSpace, $"the disk has no room to record {count} deletes; delete fewer keys, and compact", CanWait: false)
+            : null;
     }
 
     private void Report(bool isOverQuota)

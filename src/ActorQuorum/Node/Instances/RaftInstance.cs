@@ -89,6 +89,7 @@ internal sealed partial class RaftInstance
         var machine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
         {
             QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
+            IsQuotaFixed = options.Log.QuotaBytes is not null,
             FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
             DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
         };

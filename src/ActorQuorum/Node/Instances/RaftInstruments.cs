@@ -109,14 +109,14 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.log.size", "By", "Size of the log.", () => View.LogSizeBytes);
         Gauge(
             "actorquorum.state.size", "By",
-            "Approximate memory of the key-value store, including old versions. Values on the disk do not count.",
+            "Approximate memory of the store, with old versions. Keys in index files count only if storage.quota is set.",
             () => View.State.SizeBytes);
         Gauge("actorquorum.state.quota", "By", "storage.quota: the state.size at which puts are refused.", () => View.State.QuotaBytes);
         Gauge(
             "actorquorum.memory.used", "By", "Memory counted for all stores, clients and connections in this process.",
             () => HeapAccount.Process.UsedBytes);
         Gauge("actorquorum.memory.limit", "By", "The limit for memory.used: 75% of the heap.", () => HeapAccount.Process.LimitBytes);
-        Gauge("actorquorum.store.size", "By", "Size of the whole store: state.size plus values on disk.", () => View.State.StoreBytes);
+        Gauge("actorquorum.store.size", "By", "Size of the whole store: its keys, history and values.", () => View.State.StoreBytes);
         Gauge(
             "actorquorum.store.capacity", "By",
             "The store.size at which the first quota is reached, if the mix of keys and values stays. It ignores the free disk space.",
@@ -127,11 +127,15 @@ internal sealed class RaftInstruments : IDisposable
         Gauge(
             "actorquorum.disk.limit", "By", "The disk.needed at which puts are refused, by the smallest known disk, or 0 without one.",
             () => _actors().Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
-        Gauge("actorquorum.disk.needed", "By", "Disk space needed: store.size plus state.size.", () => View.State.FootprintBytes);
+        Gauge("actorquorum.disk.needed", "By", "Disk space needed: store.size, with keys twice.", () => View.State.FootprintBytes);
         Gauge("actorquorum.descriptors.used", "{descriptor}", "Open descriptors, on Linux.", () => _actors().Replica.Descriptors.Count());
         Gauge(
             "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
             () => _actors().Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
+        Gauge("actorquorum.index.size", "By", "Size of the index files in use.", () => View.State.View.Index.Older.FileBytes);
+        Gauge(
+            "actorquorum.index.files", "{file}", "Index files in use. Above 24, merging is behind and writes are slowed.",
+            () => View.State.View.Index.Older.Files.Length);
         Gauge("actorquorum.values.size", "By", "Size of the value files, including unreclaimed space.", () => View.ValueFilesBytes);
         Counter(
             "actorquorum.values.damaged", "{value}", "Times that a value was found damaged. An unhealed value counts repeatedly.",
@@ -180,7 +184,9 @@ internal sealed class RaftInstruments : IDisposable
 
     private static long GetCapacity(PublishedState state) => Math.Min(
         state.DiskQuotaBytes,
-        state.SizeBytes == 0 ? state.QuotaBytes : (long)((double)state.StoreBytes / state.SizeBytes * state.QuotaBytes));
+        !state.CountsAllKeys ? long.MaxValue
+        : state.SizeBytes == 0 ? state.QuotaBytes
+        : (long)((double)state.StoreBytes / state.SizeBytes * state.QuotaBytes));
 
     private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
 

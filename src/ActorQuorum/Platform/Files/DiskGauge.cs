@@ -64,6 +64,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The size of the newest snapshot, if no value file can be deleted before the next one has been written.</summary>
     public long SnapshotBytes { get; set; }
 
+    /// <summary>The space that a merge of all index files needs, beyond what current merges have taken.</summary>
+    public long MergeBytes { get; set; }
+
     /// <summary>The size of the snapshot that is arriving.</summary>
     public long TransferBytes { get; set; }
 
@@ -73,8 +76,8 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The smallest <see cref="LimitBytes"/> of all members, as far as it is known.</summary>
     public long ClusterLimitBytes { get; set; } = long.MaxValue;
 
-    /// <summary>Free space that counts as used, because freeing space needs it: for a snapshot, and for the values of one file.</summary>
-    public long KeptBytes => SnapshotBytes + Volatile.Read(ref _reclaimBytes);
+    /// <summary>Free space that counts as used, because freeing space needs it: for a snapshot, a merge and one value file.</summary>
+    public long KeptBytes => SnapshotBytes + MergeBytes + Volatile.Read(ref _reclaimBytes);
 
     /// <summary>The space that is set aside for the log.</summary>
     public long LogBytes => Math.Min(UsualLogBytes, Volatile.Read(ref _capacityBytes) / ShareDivisor);

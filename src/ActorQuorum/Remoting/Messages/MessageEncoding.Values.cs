@@ -23,8 +23,12 @@ internal static partial class MessageEncoding
             Pieces = { m.Pieces.Select(piece => new Wire.ValuePiece { Bytes = Wrap(piece.Bytes), IsCompacted = piece.IsCompacted }) },
         },
         SnapshotWanted(var index) => new Wire.SnapshotWanted { Index = (ulong)index },
+        SnapshotBaseWanted => new Wire.SnapshotBase(),
+        SnapshotBase(var index, var revision) => new Wire.SnapshotBase { Index = (ulong)index, Revision = (ulong)revision },
         _ => throw Unsendable(message),
     };
+
+    private static SnapshotBase FromWire(Wire.SnapshotBase m) => new(Number(m.Index), Number(m.Revision));
 
     private static ValueRequest FromWire(Wire.ValueRequest m) => new(
         Number(m.Number),

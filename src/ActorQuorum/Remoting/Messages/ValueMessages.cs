@@ -24,3 +24,9 @@ internal sealed record ValueReply(long Number, ImmutableArray<ValuePiece> Pieces
 
 /// <summary>Asks the leader for a snapshot that includes an entry, because the sender lacks a value that it needs to apply it.</summary>
 internal sealed record SnapshotWanted(long Index) : ValueMessage;
+
+/// <summary>Asks a follower what a transfer can leave out.</summary>
+internal sealed record SnapshotBaseWanted : ValueMessage;
+
+/// <summary>The last entry and the revision of the sender's snapshot. Both are zero if it needs the whole state.</summary>
+internal sealed record SnapshotBase(long Index, long Revision) : ValueMessage;

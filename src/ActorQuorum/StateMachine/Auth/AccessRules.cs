@@ -13,25 +13,25 @@ internal struct AccessRules
 {
     private readonly AuthState _auth;
     private readonly AuthUser _user;
-    private readonly LeaseTable _leases;
+    private readonly KeyIndexRoot _index;
 
     /// <summary>The leases already checked for this request. A transaction can contain many puts with the same lease.</summary>
     private HashSet<long>? _checkedLeases;
 
-    private AccessRules(AuthState auth, AuthUser user, LeaseTable leases)
+    private AccessRules(AuthState auth, AuthUser user, KeyIndexRoot index)
     {
         _auth = auth;
         _user = user;
-        _leases = leases;
+        _index = index;
     }
 
     /// <summary>Checks a command or query.</summary>
     /// <returns>The refusal, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
-    public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
+    public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, KeyIndexRoot index)
     {
         if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
         if (auth.FindUser(caller, out var user) is { } refusal) return refusal;
-        return user.IsRoot || new AccessRules(auth, user, leases).IsPermitted(kind, request) ? null : AuthRefusal.Denied;
+        return user.IsRoot || new AccessRules(auth, user, index).IsPermitted(kind, request) ? null : AuthRefusal.Denied;
     }
 
     /// <summary>Checks a request that only root may send.</summary>
@@ -58,7 +58,7 @@ internal struct AccessRules
         CommandKind.LeaseRevoke or CommandKind.LeaseAccess =>
             LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Write, lease.Id),
         CommandKind.LeaseKeys => LeaseFields.Read(request, out var lease) is not null || IsPermitted(KeyAccess.Read, lease.Id),
-        CommandKind.Leases => AreAllPermitted(KeyAccess.Read, _leases.All),
+        CommandKind.Leases => AreAllPermitted(KeyAccess.Read, _index.Leases.All),
         _ => false,
     };
 
@@ -110,12 +110,15 @@ internal struct AccessRules
     /// Requires access to every key attached to the lease, because revoking or renewing the lease affects all of those keys.
     /// </summary>
     private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
-        _leases.Find(leaseId) is not { } lease || _auth.Permits(_user, access, lease.Keys);
+        _index.Leases.Find(leaseId) is not { } lease || AreKeysPermitted(access, lease, _index);
+
+    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, KeyIndexRoot index) =>
+        _auth.Permits(_user, access, from => index.FindLeaseKey(lease, from));
 
     private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)
     {
         foreach (var lease in leases)
-            if (!_auth.Permits(_user, access, lease.Keys)) return false;
+            if (!AreKeysPermitted(access, lease, _index)) return false;
         return true;
     }
 }

@@ -75,8 +75,8 @@ internal sealed partial class AuthState
     public bool Permits(AuthUser user, KeyAccess access, KeyInterval interval) =>
         user.IsRoot || GetRights(user, access).Include(interval);
 
-    public bool Permits(AuthUser user, KeyAccess access, ImmutableSortedSet<byte[]> keys) =>
-        user.IsRoot || GetRights(user, access).Include(keys);
+    public bool Permits(AuthUser user, KeyAccess access, Func<byte[], byte[]?> findNextKey) =>
+        user.IsRoot || GetRights(user, access).Include(findNextKey);
 
     private KeyRights GetRights(AuthUser user, KeyAccess access)
     {

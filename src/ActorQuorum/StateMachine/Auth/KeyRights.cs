@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Auth;
@@ -29,15 +28,13 @@ internal sealed class KeyRights
     /// <summary>
     /// Whether all the keys are included. A lease can have many keys, so this method searches once per interval, not once per key.
     /// </summary>
-    /// <param name="keys">The keys, in byte order.</param>
-    public bool Include(ImmutableSortedSet<byte[]> keys)
+    /// <param name="findNext">Returns the first of the keys at or after its argument, or null.</param>
+    public bool Include(Func<byte[], byte[]?> findNext)
     {
-        for (var i = 0; i < keys.Count;)
+        for (var key = findNext([]); key is not null;)
         {
-            if (Find(keys[i]) is not { } found) return false;
-            if (found.End is not { } end) return true;
-            var next = keys.IndexOf(end.ToArray());
-            i = next < 0 ? ~next : next;
+            if (Find(key) is not { } found) return false;
+            key = found.End is { } end ? findNext(end.ToArray()) : null;
         }
 
         return true;

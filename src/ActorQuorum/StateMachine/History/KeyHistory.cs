@@ -38,6 +38,12 @@ internal sealed class KeyHistory
         (_revision, _oldest) = (revision, oldest);
     }
 
+    /// <summary>The changes up to this revision are in older runs of the index. Zero if there are none.</summary>
+    public long Start { get; init; }
+
+    /// <summary>The versions of the revision in progress.</summary>
+    public IReadOnlyList<KeyVersion> Pending => _pending;
+
     public long Revision => Volatile.Read(ref _revision);
 
     /// <summary>The oldest readable revision. Versions of older revisions may have been removed.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.StateMachine.History;
 
@@ -13,18 +14,23 @@ internal sealed class KeyVersion : StoredValue
 
     private KeyVersion(
         byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
-        : base(value) =>
-        (Key, ModRevision, CreateRevision, Version, Lease, _older) = (key, revision, createRevision, version, lease, older);
+        : base(value)
+    {
+        (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
+        if (older is not null) LinkOlder(older);
+    }
 
     private KeyVersion(byte[] key, long revision, long createRevision, long version, in ValueReference value, long lease)
         : base(value) => (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
 
-    private KeyVersion(KeyVersion older, long revision, long lease)
-        : base(older) =>
-        (Key, ModRevision, CreateRevision, Version, Lease, _older) =
-            (older.Key, revision, older.CreateRevision, older.Version + 1, lease, older);
+    private KeyVersion(KeyVersion value, long revision, long version, long lease, KeyVersion older)
+        : base(value)
+    {
+        (Key, ModRevision, CreateRevision, Version, Lease) = (value.Key, revision, value.CreateRevision, version, lease);
+        LinkOlder(older);
+    }
 
-    /// <summary>The key. All versions of a key share one array.</summary>
+    /// <summary>The key. The versions in one list share one array.</summary>
     public byte[] Key { get; }
 
     public long ModRevision { get; }
@@ -38,7 +44,7 @@ internal sealed class KeyVersion : StoredValue
     /// <summary>The lease that the key belongs to; zero for none, and for a tombstone.</summary>
     public long Lease { get; }
 
-    /// <summary>The version before this one; null if there is none, or if it was dropped.</summary>
+    /// <summary>The version before this one; null if there is none, if it was dropped, or if it is in an index file.</summary>
     public KeyVersion? Older => Volatile.Read(ref _older);
 
     /// <summary>The live version before this revision; null if the key did not exist, or if that version was dropped.</summary>
@@ -47,13 +53,24 @@ internal sealed class KeyVersion : StoredValue
     /// <summary>Whether the key exists at this version. False for a tombstone.</summary>
     public bool IsLive => Version > 0;
 
+    /// <summary>Whether the key is live in the runs of the index that are older than this version's run.</summary>
+    public bool CoversLive { get; set; }
+
+    /// <summary>The length of the value that this version replaced, or -1. A version from an index file does not know it.</summary>
+    public int ReplacedLength { get; private set; } = -1;
+
+    public bool ReplacedHasLease { get; private set; }
+
+    protected override int OwnerHash => ModRevision.GetHashCode() ^ (int)Crc32C.Append(0, Key);
+
     public static KeyVersion Put(byte[] key, KeyVersion? older, long revision, ReadOnlyMemory<byte> value, long lease = 0) =>
         older is { IsLive: true }
             ? new KeyVersion(key, revision, older.CreateRevision, older.Version + 1, value, lease, older)
             : new KeyVersion(key, revision, revision, 1, value, lease, older);
 
     /// <summary>Creates the successor of a live version, with the same value. It neither reads nor copies that value.</summary>
-    public static KeyVersion KeepValue(KeyVersion older, long revision, long lease) => new(older, revision, lease);
+    public static KeyVersion KeepValue(KeyVersion older, long revision, long lease) =>
+        new(older, revision, older.Version + 1, lease, older);
 
     public static KeyVersion Tombstone(byte[] key, KeyVersion older, long revision) => new(key, revision, 0, 0, default, 0, older);
 
@@ -65,7 +82,16 @@ internal sealed class KeyVersion : StoredValue
         new(key, revision, createRevision, version, value, lease);
 
     /// <summary>Links a restored version to its predecessor. Call this method before the version is visible to other threads.</summary>
-    public void LinkOlder(KeyVersion older) => _older = older;
+    public void LinkOlder(KeyVersion older) => (_older, CoversLive, ReplacedLength, ReplacedHasLease) =
+        (older, older.CoversLive, older.IsLive ? older.ValueLength : -1, older.Lease != 0);
+
+    /// <summary>Returns a copy that knows its predecessor in an older run.</summary>
+    public KeyVersion WithOlder(KeyVersion older) => new(this, ModRevision, Version, Lease, older);
+
+    public bool HasKey(byte[]? key) => ReferenceEquals(Key, key) || (key is not null && Key.AsSpan().SequenceEqual(key));
+
+    public override bool IsSame(StoredValue? other) =>
+        other is KeyVersion version && (version.ModRevision, version.Version) == (ModRevision, Version) && HasKey(version.Key);
 
     /// <summary>Returns the version of the key at <paramref name="revision"/>: this one, an older one, or null.</summary>
     public KeyVersion? At(long revision)

@@ -3,14 +3,20 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// The key index, a copy-on-write B+tree. Frozen roots never change: an edit modifies nodes created since the last freeze in place and
-/// copies older nodes. Each node is therefore copied at most once between two freezes. Only one thread may edit the index.
+/// The key index: a copy-on-write B+tree with the recent changes, on top of immutable <see cref="IKeyRun"/>s with the older ones. A small
+/// index has only the tree. Frozen roots never change, and each node is copied at most once between two freezes. Only one thread may edit
+/// the index. An edit that cannot read an index file throws, and changes nothing.
 /// </summary>
 internal sealed class KeyIndex
 {
     private IndexNode _root = new IndexLeaf(edition: 0);
     private long _edition;
     private int _live;
+    private StoredBytes _treeBytes;
+
+    // A fork's origin, and the files for changes that do not fit into memory.
+    private KeyIndexRoot _parent;
+    private RunStack? _spill;
 
     /// <summary>How far <see cref="DropBeforeOldest"/> has read the versions of revision <see cref="_oldest"/>.</summary>
     private KeyHistory.Reader _oldestReader;
@@ -24,7 +30,22 @@ internal sealed class KeyIndex
     public KeyIndex(IndexNode root, int live, KeySizes sizes, KeyHistory history, LeaseTable leases) =>
         (_root, _live, Sizes, History, Leases) = (root, live, sizes, history, leases);
 
-    public KeyHistory History { get; } = new();
+    /// <summary>Creates an index whose keys are all in files.</summary>
+    public KeyIndex(RunSet files, KeySizes sizes, long measuredAt, KeyHistory history, LeaseTable leases) =>
+        (Older, _live, Sizes, MeasuredAt, History, Leases) = (files, files.NetKeys, sizes, measuredAt, history, leases);
+
+    /// <summary>The changes in the tree.</summary>
+    public KeyHistory History { get; private set; } = new();
+
+    /// <summary>The runs below the tree. Once there is one, there is always one.</summary>
+    public RunSet Older { get; private set; } = RunSet.Empty;
+
+    public bool HasFiles => !Older.IsEmpty;
+
+    /// <inheritdoc cref="KeyIndexRoot.MeasuredAt"/>
+    public long MeasuredAt { get; private set; } = KeyIndexRoot.Unmeasured;
+
+    public StoredBytes TreeBytes => HasFiles ? _treeBytes : new(Sizes.TotalBytes, Sizes.DiskBytes);
 
     public long VersionsWritten { get; private set; }
 
@@ -34,7 +55,11 @@ internal sealed class KeyIndex
     public List<KeyVersion> Unwritten { get; } = [];
 
     /// <summary>The current root, valid only until the next edit. Use <see cref="Freeze"/> to get an immutable root.</summary>
-    public KeyIndexRoot Current => new(_root, _live, Leases, Sizes);
+    public KeyIndexRoot Current => new(_root, _live, Leases, Sizes)
+    {
+        Older = Older, TreeBytes = TreeBytes, MeasuredAt = MeasuredAt,
+        History = History, Revision = History.Revision, Oldest = History.Oldest,
+    };
 
     /// <summary>The leases. Edits keep each lease's set of attached keys up to date.</summary>
     public LeaseTable Leases { get; set; } = LeaseTable.Empty;
@@ -52,34 +77,45 @@ internal sealed class KeyIndex
     public void Revert(KeyIndexRoot frozen)
     {
         (_root, _live, Leases, Sizes) = (frozen.Node, frozen.Live, frozen.Leases, frozen.Sizes);
+        (Older, _treeBytes) = (frozen.Older, frozen.TreeBytes);
         History.Undo();
         while (Unwritten is [.., var last] && last.ModRevision > History.Revision) Unwritten.RemoveAt(Unwritten.Count - 1);
     }
 
     /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
-    public KeyIndex Fork() => new(_root, _live, Sizes, new(), Leases) { _edition = ++_edition };
+    /// <param name="spill">Takes the changes that do not fit into memory. One command can delete all keys.</param>
+    public KeyIndex Fork(RunStack? spill = null) => new(_root, _live, Sizes, new(), Leases)
+    {
+        _edition = ++_edition, _treeBytes = _treeBytes, _parent = Current, _spill = spill, Older = Older,
+    };
 
     /// <summary>Takes over the edits of a fork. They become the revision in progress.</summary>
     public void Adopt(KeyIndex fork)
     {
         (_root, _live, _edition, Leases, Sizes) = (fork._root, fork._live, fork._edition, fork.Leases, fork.Sizes);
         VersionsWritten += fork.VersionsWritten;
-        History.AdoptPending(fork.History);
+        (Older, _treeBytes) = (fork.Older, fork._treeBytes);
+        if (fork._spill is { HasFiles: true }) StartHistory(History.Revision + 1);
+        else History.AdoptPending(fork.History);
         Unwritten.AddRange(fork.Unwritten);
     }
 
     /// <summary>Adds a version of a key.</summary>
     /// <returns>The previous version, or null if there is none.</returns>
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0) =>
-        Apply(new Edit(key, value, revision, lease, isDelete: false));
+        Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease });
 
     /// <summary>Adds a version of a live key that shares the value of its predecessor.</summary>
     public void KeepValue(KeyVersion current, long revision, long lease) => Apply(Sizes.BelongsOnDisk(current)
-        ? new Edit(current.Key, default, revision, lease, isDelete: false) { KeepsValue = true }
-        : new Edit(current.Key, current.Value, revision, lease, isDelete: false));
+        ? new(current.Key, revision, _edition, Older) { KeepsValue = true, Lease = lease, Previous = current }
+        : new(current.Key, revision, _edition, Older) { Value = current.Value, Lease = lease, Previous = current });
 
     /// <summary>Deletes a live key by adding a tombstone.</summary>
-    public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new Edit(key, default, revision, lease: 0, isDelete: true));
+    public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new(key, revision, _edition, Older) { IsDelete = true });
+
+    /// <summary>Deletes a key whose newest version is known.</summary>
+    public void Delete(KeyVersion current, long revision) =>
+        Apply(new(current.Key, revision, _edition, Older) { IsDelete = true, Previous = current });
 
     /// <summary>
     /// Removes the versions that are no longer visible at revision <paramref name="compacted"/> or later, and the keys that were deleted
@@ -124,140 +160,61 @@ internal sealed class KeyIndex
         return dropped;
     }
 
-    private KeyVersion? Apply(Edit edit)
+    /// <summary>Turns the tree into an older run, and starts an empty one. No revision may be in progress.</summary>
+    public void Seal()
     {
-        var root = Write(_root, ref edit, isRightmost: true);
-        History.Add(edit.NewVersion!);
-        if (Sizes.BelongsOnDisk(edit.NewVersion!) && !edit.KeepsValue) Unwritten.Add(edit.NewVersion!);
+        if (_root.Count == 0) return;
+        StartTree(Older.WithNewest(new MemoryRun(Current)));
+        StartHistory(History.Revision);
+    }
+
+    /// <summary>Replaces adjacent runs by the result of their merge, unless they belong to another index.</summary>
+    public void Replace(RunSet inputs, KeyFile merged) => Older = Older.Replace(inputs, merged);
+
+    /// <summary>Stops counting the versions that were compacted in an earlier root.</summary>
+    /// <param name="root">That root.</param>
+    /// <param name="history">Its <see cref="KeyIndexRoot.MeasureHistory"/>.</param>
+    public void SetMeasured(KeyIndexRoot root, StoredBytes history)
+    {
+        if (Older.IsEmpty || MeasuredAt != root.MeasuredAt || History.Oldest < root.Oldest) return;
+        (Sizes, MeasuredAt) = (Sizes.WithHistory(Sizes.History - root.Sizes.History + history), root.Oldest);
+    }
+
+    /// <summary>Ends the edits of a fork. Its revision is then wholly in memory, or wholly in files.</summary>
+    public void CompleteFork()
+    {
+        History.SortPending();
+        if (_spill is { HasFiles: true } && History.Pending.Count > 0) Spill();
+    }
+
+    private void Spill()
+    {
+        History.SortPending();
+        var tree = _spill!.HasFiles ? Current : Current with { History = _parent.History, Revision = _parent.Revision };
+        _spill.Add(new MemoryRun(tree, History.Pending), isNewest: true);
+        StartTree(new([.. _spill.Runs.All, .. _parent.Older.All]));
+        History.Undo();
+        Unwritten.Clear();
+    }
+
+    private void StartTree(RunSet older) =>
+        (Older, _root, _treeBytes, Leases) = (older, new IndexLeaf(_edition), default, Leases.WithoutRecentKeys());
+
+    private void StartHistory(long revision) => History = new([], revision, History.Oldest) { Start = revision, Gaps = History.Gaps };
+
+    private KeyVersion? Apply(TreeEdit edit)
+    {
+        _root = edit.ApplyTo(_root);
+        var added = edit.Added;
+        History.Add(added);
+        if (Sizes.BelongsOnDisk(added) && !edit.KeepsValue) Unwritten.Add(added);
         VersionsWritten++;
-        _live += edit.LiveDelta;
-        Sizes = Sizes.With(edit.NewVersion!, edit.Previous);
-        var (leaseBefore, lease) = (edit.Previous?.Lease ?? 0, edit.NewVersion!.Lease);
-        if (leaseBefore != lease) Leases = Leases.Move(edit.NewVersion.Key, leaseBefore, lease);
-        if (edit.Right is { } right)
-        {
-            var top = new IndexBranch(_edition);
-            top.Insert(0, new IndexChild([], root, _live - right.Live));
-            top.Insert(1, right);
-            root = top;
-        }
-
-        _root = root;
+        _live += edit.Delta.Net;
+        Sizes = Sizes.With(added, edit.Previous);
+        _treeBytes += Sizes.Measure(added, withKey: added.Older is null);
+        var leaseBefore = edit.Previous?.Lease ?? 0;
+        if (leaseBefore != added.Lease) Leases = Leases.Move(added.Key, leaseBefore, added.Lease);
+        if (_spill is not null && _treeBytes.Keys - (_spill.HasFiles ? 0 : _parent.TreeBytes.Keys) > _spill.RunBytes) Spill();
         return edit.Previous;
-    }
-
-    private IndexNode Write(IndexNode node, ref Edit edit, bool isRightmost) =>
-        node is IndexBranch branch ? WriteBranch(branch, ref edit, isRightmost) : WriteLeaf((IndexLeaf)node, ref edit, isRightmost);
-
-    private IndexLeaf WriteLeaf(IndexLeaf leaf, ref Edit edit, bool isRightmost)
-    {
-        var writable = leaf.Edition == _edition ? leaf : leaf.Copy(_edition);
-        var at = writable.Search(edit.Key);
-        if (at >= 0)
-        {
-            ref var slot = ref writable.Slots[at];
-            slot.Newest = edit.CreateVersion(slot.Key, slot.Newest);
-            return writable;
-        }
-
-        at = ~at;
-        var storedKey = edit.Key.ToArray();
-        var inserted = new IndexSlot(storedKey, edit.CreateVersion(storedKey, null));
-        if (writable.Count < IndexNode.Capacity)
-        {
-            writable.Insert(at, inserted);
-            return writable;
-        }
-
-        var splitIndex = GetSplitIndex(at, isRightmost);
-        var right = writable.SplitOff(splitIndex);
-        if (at > splitIndex || splitIndex == IndexNode.Capacity)
-        {
-            right.Insert(at - splitIndex, inserted);
-        }
-        else
-        {
-            writable.Insert(at, inserted);
-        }
-
-        edit.Right = new IndexChild(right.Slots[0].Key, right, right.Live);
-        return writable;
-    }
-
-    private IndexBranch WriteBranch(IndexBranch branch, ref Edit edit, bool isRightmost)
-    {
-        var writable = branch.Edition == _edition ? branch : branch.Copy(_edition);
-        var at = writable.Search(edit.Key);
-        ref var child = ref writable.Children[at];
-        child.Node = Write(child.Node, ref edit, isRightmost && at == writable.Count - 1);
-        child.Live += edit.LiveDelta;
-        if (edit.Right is not { } sibling)
-        {
-            return writable;
-        }
-
-        child.Live -= sibling.Live;
-        edit.Right = null;
-        at++;
-        if (writable.Count < IndexNode.Capacity)
-        {
-            writable.Insert(at, sibling);
-            return writable;
-        }
-
-        var splitIndex = GetSplitIndex(at, isRightmost);
-        var right = writable.SplitOff(splitIndex);
-        if (at > splitIndex || splitIndex == IndexNode.Capacity)
-        {
-            right.Insert(at - splitIndex, sibling);
-        }
-        else
-        {
-            writable.Insert(at, sibling);
-        }
-
-        edit.Right = new IndexChild(right.Children[0].LowKey, right, right.CountLive(right.Count));
-        return writable;
-    }
-
-    // A full node is normally split in half. An append at the right edge of the tree starts a new node instead, so that ascending inserts
-    // fill their nodes completely. Doing the same elsewhere in the tree could leave many nodes with only one key.
-    private static int GetSplitIndex(int at, bool isRightmost) =>
-        isRightmost && at == IndexNode.Capacity ? IndexNode.Capacity : IndexNode.Capacity / 2;
-
-    private ref struct Edit(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease, bool isDelete)
-    {
-        private readonly ReadOnlyMemory<byte> _value = value;
-        private readonly long _revision = revision;
-        private readonly long _lease = lease;
-        private readonly bool _isDelete = isDelete;
-
-        public ReadOnlySpan<byte> Key { get; } = key;
-
-        public bool KeepsValue { get; init; }
-
-        public KeyVersion? Previous { get; private set; }
-
-        public KeyVersion? NewVersion { get; private set; }
-
-        public int LiveDelta { get; private set; }
-
-        /// <summary>The right half of a split node, which the parent must insert.</summary>
-        public IndexChild? Right { get; set; }
-
-        public KeyVersion CreateVersion(byte[] storedKey, KeyVersion? older)
-        {
-            Previous = older;
-            if (_isDelete)
-            {
-                LiveDelta = older is { IsLive: true } ? -1 : throw new InvalidOperationException("Only a live key can be deleted.");
-                return NewVersion = KeyVersion.Tombstone(storedKey, older, _revision);
-            }
-
-            LiveDelta = older is { IsLive: true } ? 0 : 1;
-            return NewVersion = KeepsValue
-                ? KeyVersion.KeepValue(older!, _revision, _lease)
-                : KeyVersion.Put(storedKey, older, _revision, _value, _lease);
-        }
     }
 }

@@ -7,6 +7,7 @@ namespace ActorQuorum.StateMachine.Index;
 internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 {
     private readonly List<IndexChild> _leaves = [];
+    private readonly Dictionary<long, List<byte[]>> _keysByLease = [];
     private IndexLeaf _leaf = new(edition: 0);
 
     public int Live { get; private set; }
@@ -24,10 +25,27 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
         _leaf.Insert(_leaf.Count, new IndexSlot(key, newest));
         Live += newest.IsLive ? 1 : 0;
         AddSizes(newest);
+        if (newest.Lease == 0) return;
+        if (!_keysByLease.TryGetValue(newest.Lease, out var keys)) _keysByLease[newest.Lease] = keys = [];
+        keys.Add(key);
     }
 
-    /// <summary>Returns the root. No keys can be added afterwards.</summary>
-    public IndexNode Build()
+    public Dictionary<long, int> CountKeysByLease() => _keysByLease.ToDictionary(lease => lease.Key, lease => lease.Value.Count);
+
+    /// <summary>Returns the index. No keys can be added afterwards.</summary>
+    public KeyIndex Build(long revision, long compacted, RevisionGaps gaps, IEnumerable<Lease> leases)
+    {
+        // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
+        // If a key has several versions in one revision, only the newest counts.
+        var (root, changes) = (BuildTree(), new List<KeyVersion>());
+        foreach (var newest in root.List(from: default, onlyHeads: false))
+            for (var version = newest; version?.ModRevision >= compacted; version = version.At(version.ModRevision - 1))
+                changes.Add(version);
+        var history = new KeyHistory(RevisionSort.Sort(changes).Select(position => changes[position]), revision, compacted) { Gaps = gaps };
+        return new(root, Live, Sizes, history, LeaseTable.Restored(leases, _keysByLease));
+    }
+
+    private IndexNode BuildTree()
     {
         CloseLeaf();
         var level = _leaves;
@@ -71,7 +89,7 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
                 branch.Insert(branch.Count, nodes[i]);
             }
 
-            branches.Add(new IndexChild(nodes[from].LowKey, branch, branch.CountLive(branch.Count)));
+            branches.Add(new IndexChild(nodes[from].LowKey, branch, branch.Counts));
         }
 
         return branches;
@@ -79,7 +97,7 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 
     private void CloseLeaf()
     {
-        _leaves.Add(new IndexChild(_leaf.Count == 0 ? [] : _leaf.Slots[0].Key, _leaf, _leaf.Live));
+        _leaves.Add(new IndexChild(_leaf.Count == 0 ? [] : _leaf.Slots[0].Key, _leaf, _leaf.Counts));
         _leaf = new IndexLeaf(edition: 0);
     }
 }

@@ -17,6 +17,25 @@ internal abstract class IndexNode(long edition)
 
     /// <summary>The number of used slots or children.</summary>
     public int Count { get; set; }
+
+    public KeyCounts Counts => CountKeys(Count);
+
+    /// <summary>Counts the keys in the first slots or children.</summary>
+    public abstract KeyCounts CountKeys(int count);
+}
+
+/// <param name="Live">The number of live keys.</param>
+/// <param name="Covering">The number of keys that are live in older runs.</param>
+internal readonly record struct KeyCounts(int Live, int Covering)
+{
+    /// <summary>What the keys add to the count of the older runs.</summary>
+    public int Net => Live - Covering;
+
+    public static KeyCounts operator +(KeyCounts left, KeyCounts right) => new(left.Live + right.Live, left.Covering + right.Covering);
+
+    public static KeyCounts operator -(KeyCounts left, KeyCounts right) => new(left.Live - right.Live, left.Covering - right.Covering);
+
+    public static KeyCounts Of(KeyVersion newest) => new(newest.IsLive ? 1 : 0, newest.CoversLive ? 1 : 0);
 }
 
 /// <summary>A key and its newest version, which may be a tombstone.</summary>
@@ -38,18 +57,14 @@ internal struct IndexChildren
 
 /// <param name="LowKey">A lower bound for the keys in the subtree. Not used for the first child of a branch.</param>
 /// <param name="Node">The subtree.</param>
-/// <param name="Live">
-/// The number of live keys in the subtree. It is used to count ranges and to skip deleted keys without visiting the subtree.
-/// </param>
-internal record struct IndexChild(byte[] LowKey, IndexNode Node, int Live);
+/// <param name="Counts">The keys in the subtree, for counting ranges and skipping deleted keys without visiting it.</param>
+internal record struct IndexChild(byte[] LowKey, IndexNode Node, KeyCounts Counts);
 
 internal sealed class IndexLeaf(long edition) : IndexNode(edition)
 {
     private IndexSlots _slots;
 
     public Span<IndexSlot> Slots => ((Span<IndexSlot>)_slots)[..Count];
-
-    public int Live => CountLive(Count);
 
     public IndexLeaf Copy(long edition) => new(edition) { Count = Count, _slots = _slots };
 
@@ -81,15 +96,11 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         return ~low;
     }
 
-    public int CountLive(int slots)
+    public override KeyCounts CountKeys(int count)
     {
-        var live = 0;
-        foreach (ref readonly var slot in Slots[..slots])
-        {
-            live += slot.Newest.IsLive ? 1 : 0;
-        }
-
-        return live;
+        KeyCounts sum = default;
+        foreach (ref readonly var slot in Slots[..count]) sum += KeyCounts.Of(slot.Newest);
+        return sum;
     }
 
     /// <summary>Inserts a slot. The leaf must not be full.</summary>
@@ -159,15 +170,11 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
         return low - 1;
     }
 
-    public int CountLive(int children)
+    public override KeyCounts CountKeys(int count)
     {
-        var live = 0;
-        foreach (ref readonly var child in Children[..children])
-        {
-            live += child.Live;
-        }
-
-        return live;
+        KeyCounts sum = default;
+        foreach (ref readonly var child in Children[..count]) sum += child.Counts;
+        return sum;
     }
 
     /// <summary>Inserts a child. The branch must not be full.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
 
@@ -13,85 +14,93 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>A sentinel revision that selects the newest version of each key.</summary>
     public const long Newest = long.MaxValue;
 
-    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) =>
-        TryFindSlot(key, out found) && found.Newest.IsLive;
+    /// <summary>Lower than any compacted revision.</summary>
+    public const long Unmeasured = CompactedRevision.None - 1;
+
+    /// <summary>The runs below the tree.</summary>
+    public required RunSet Older { get; init; }
+
+    public required KeyHistory History { get; init; }
+
+    /// <summary>The last complete revision.</summary>
+    public long Revision { get; init; }
+
+    /// <summary>A merge can drop what is not visible from this revision on.</summary>
+    public long Oldest { get; init; }
+
+    /// <summary>With older runs, <see cref="Sizes"/> includes the history after this revision. It follows <see cref="Oldest"/>.</summary>
+    public long MeasuredAt { get; init; }
+
+    public StoredBytes TreeBytes { get; init; }
+
+    /// <summary>Whether reads can need index files.</summary>
+    public bool HasFiles => !Older.IsEmpty;
+
+    private RunSet Runs => Older.WithNewest(new MemoryRun(this));
+
+    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(Node.Find(key) ?? Older.FindLive(key), out found);
 
     /// <summary>Finds a key as it was at <paramref name="revision"/>. Returns false if it did not exist then.</summary>
-    public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found)
-    {
-        var version = TryFindSlot(key, out found) ? found.Newest.At(revision) : null;
-        if (version is not { IsLive: true })
-        {
-            return false;
-        }
+    public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) =>
+        revision == Newest ? TryFind(key, out found) : IsFound(Node.Find(key)?.At(revision) ?? Older.Find(key, revision), out found);
 
-        found.Newest = version;
-        return true;
-    }
-
-    /// <summary>
-    /// Counts the live keys in <paramref name="interval"/> without visiting them, by descending the tree once for each end of the range.
-    /// </summary>
+    /// <summary>Counts the live keys in <paramref name="interval"/> without visiting them.</summary>
     public int Count(KeyInterval interval)
     {
-        if (interval.IsSingle)
-        {
-            return TryFind(interval.Start.Span, out _) ? 1 : 0;
-        }
-
+        if (interval.IsSingle) return TryFind(interval.Start.Span, out _) ? 1 : 0;
         var end = interval.IsOpen ? Live : CountBelow(interval.RangeEnd.Span);
         return Math.Max(0, end - CountBelow(interval.Start.Span));
     }
 
+    /// <summary>
+    /// Counts the keys at an old revision by undoing the later changes. Returns null if there are more changes than keys. No revision
+    /// may be in progress.
+    /// </summary>
+    public int? TryCount(KeyInterval interval, long revision)
+    {
+        var count = Count(interval);
+        if (Revision - revision > count) return null;
+        var allowed = count;
+        foreach (var change in Runs.Changes(revision + 1))
+        {
+            if (allowed-- == 0) return null;
+            if (change.NetKeys != 0 && interval.Contains(change.Key)) count -= change.NetKeys;
+        }
+
+        return count;
+    }
+
     /// <summary>The keys of <paramref name="interval"/> that were live at <paramref name="revision"/>, in ascending order.</summary>
-    public LiveKeys Scan(KeyInterval interval, long revision = Newest) => new(this, interval, revision);
+    public LiveKeys Scan(KeyInterval interval, long revision = Newest) =>
+        !HasFiles ? new(this, interval, revision)
+        : interval.IsSingle ? new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : [])
+        : new(revision == Newest ? Runs.ScanNewest(interval) : Runs.ScanAt(interval, revision));
 
-    /// <summary>Returns all keys from the given one on, including deleted ones that have not been removed yet.</summary>
-    public IEnumerable<IndexSlot> All(ReadOnlyMemory<byte> from = default)
+    /// <inheritdoc cref="IKeyRun.Versions"/>
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) =>
+        HasFiles ? Runs.Versions(from, revision) : new MemoryRun(this).Versions(from, revision);
+
+    /// <summary>Lists the newest versions of a lease's keys, in key order.</summary>
+    public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null) =>
+        lease.KeyCount == 0 ? [] : Runs.CheckLeaseKeys(lease.Id, from ?? []).OfType<KeyVersion>().Take(lease.KeyCount);
+
+    /// <summary>Returns the first key of a lease at or after a key, or null.</summary>
+    public byte[]? FindLeaseKey(Lease lease, byte[] from) =>
+        HasFiles ? GetLeaseKeys(lease, from).FirstOrDefault()?.Key : Leases.ListRecent(lease.Id, from).FirstOrDefault().Key;
+
+    /// <summary>Returns the size of the history after <see cref="Oldest"/>. It depends only on the content of the store.</summary>
+    public StoredBytes MeasureHistory()
     {
-        var pending = new Stack<IndexNode>([Node]);
-        while (pending.TryPop(out var node))
-        {
-            if (node is IndexBranch branch)
-            {
-                var first = from.IsEmpty ? 0 : branch.Search(from.Span);
-                for (var i = branch.Count - 1; i >= first; i--) pending.Push(branch.Children[i].Node);
-                continue;
-            }
-
-            var at = from.IsEmpty ? 0 : ((IndexLeaf)node).Search(from.Span);
-            from = default;
-            for (var i = at < 0 ? ~at : at; i < node.Count; i++) yield return ((IndexLeaf)node).Slots[i];
-        }
+        StoredBytes sum = default;
+        foreach (var run in Runs.All) sum += run.MeasureHistory(Oldest);
+        return sum;
     }
 
-    private bool TryFindSlot(ReadOnlySpan<byte> key, out IndexSlot found)
+    private static bool IsFound(KeyVersion? version, out IndexSlot found)
     {
-        var node = Node;
-        while (node is IndexBranch branch)
-        {
-            node = branch.Children[branch.Search(key)].Node;
-        }
-
-        var leaf = (IndexLeaf)node;
-        var at = leaf.Search(key);
-        found = at >= 0 ? leaf.Slots[at] : default;
-        return at >= 0;
+        found = version is null ? default : new(version.Key, version);
+        return version is { IsLive: true };
     }
 
-    private int CountBelow(ReadOnlySpan<byte> key)
-    {
-        var below = 0;
-        var node = Node;
-        while (node is IndexBranch branch)
-        {
-            var at = branch.Search(key);
-            below += branch.CountLive(at);
-            node = branch.Children[at].Node;
-        }
-
-        var leaf = (IndexLeaf)node;
-        var slot = leaf.Search(key);
-        return below + leaf.CountLive(slot >= 0 ? slot : ~slot);
-    }
+    private int CountBelow(ReadOnlySpan<byte> key) => Node.CountBelow(key) + Older.CountBelow(key);
 }

@@ -94,7 +94,7 @@ internal static class KeyRemoval
             left.Node = writable;
         }
 
-        left.Live += right.Live;
+        left.Counts += right.Counts;
         branch.RemoveAt(at + 1);
         return true;
     }

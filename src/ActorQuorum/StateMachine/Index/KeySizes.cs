@@ -2,11 +2,13 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>The space that the keys in an index take, maintained incrementally with each edit.</summary>
+/// <summary>The space that the keys in an index take, maintained with each edit. Keys in files count as if in memory.</summary>
 /// <param name="TotalBytes">The memory for all keys and all their versions.</param>
 /// <param name="LatestBytes">The memory for the live keys and their newest versions, which a compaction cannot free.</param>
 internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 {
+    // Index files store sums of these four numbers, so changing one needs a new format.
+
     /// <summary>The overhead per key: the array header and the slot in the tree.</summary>
     private const int KeyBytes = 50;
 
@@ -27,12 +29,28 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     /// <summary>The part of <see cref="DiskBytes"/> that a compaction cannot free.</summary>
     public long LatestDiskBytes { get; init; }
 
-    public bool BelongsOnDisk(KeyVersion version) => MinDiskBytes > 0 && version.ValueLength >= MinDiskBytes;
+    /// <summary>The part that a compaction can free.</summary>
+    public StoredBytes History => new(TotalBytes - LatestBytes, DiskBytes - LatestDiskBytes);
+
+    public bool BelongsOnDisk(KeyVersion version) => BelongsOnDisk(version.ValueLength);
+
+    public KeySizes WithHistory(StoredBytes history) =>
+        this with { TotalBytes = LatestBytes + history.Keys, DiskBytes = LatestDiskBytes + history.Values };
+
+    public StoredBytes Measure(KeyVersion version, bool withKey) =>
+        new(GetSize(version) + (withKey ? GetSize(version.Key) : 0), GetDiskSize(version));
+
+    /// <summary>Returns what a change adds to <see cref="History"/>: the version that it replaces, and a tombstone with its key.</summary>
+    public StoredBytes MeasureHistory(KeyVersion change) =>
+        (change.IsLive ? default : Measure(change, withKey: true))
+        + (change.ReplacedLength is >= 0 and var length
+            ? new StoredBytes(GetSize(length, change.ReplacedHasLease), BelongsOnDisk(length) ? length : 0)
+            : default);
 
     /// <summary>Adds the size of a new version. <paramref name="previous"/> is null if the key is new to the index.</summary>
     public KeySizes With(KeyVersion version, KeyVersion? previous) => this with
     {
-        TotalBytes = TotalBytes + GetSize(version) + (previous is null ? GetSize(version.Key) : 0),
+        TotalBytes = TotalBytes + GetSize(version) + (previous is { IsLive: true } ? 0 : GetSize(version.Key)),
         LatestBytes = LatestBytes + GetLiveSize(version) - (previous is null ? 0 : GetLiveSize(previous)),
         DiskBytes = DiskBytes + GetDiskSize(version),
         LatestDiskBytes = LatestDiskBytes + GetDiskSize(version) - (previous is null ? 0 : GetDiskSize(previous)),
@@ -43,7 +61,7 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     {
         var (totalBytes, diskBytes) = (TotalBytes, DiskBytes);
         for (var older = version.Older; older is not null; older = older.Older)
-            (totalBytes, diskBytes) = (totalBytes - GetSize(older), diskBytes - GetDiskSize(older));
+            (totalBytes, diskBytes) = (totalBytes - Measure(older, withKey: !older.IsLive).Keys, diskBytes - GetDiskSize(older));
         return this with { TotalBytes = totalBytes, DiskBytes = diskBytes };
     }
 
@@ -56,6 +74,21 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 
     private long GetDiskSize(KeyVersion version) => BelongsOnDisk(version) ? version.ValueLength : 0;
 
-    private long GetSize(KeyVersion version) =>
-        VersionBytes + (BelongsOnDisk(version) ? 0 : ArrayBytes + version.ValueLength) + (version.Lease == 0 ? 0 : LeasedKeyBytes);
+    private bool BelongsOnDisk(int length) => MinDiskBytes > 0 && length >= MinDiskBytes;
+
+    private long GetSize(KeyVersion version) => GetSize(version.ValueLength, version.Lease != 0);
+
+    private long GetSize(int length, bool hasLease) =>
+        VersionBytes + (BelongsOnDisk(length) ? 0 : ArrayBytes + length) + (hasLease ? LeasedKeyBytes : 0);
+}
+
+/// <param name="Keys">What keys and versions take in memory, or would take there.</param>
+/// <param name="Values">The size of their values on the disk.</param>
+internal readonly record struct StoredBytes(long Keys, long Values)
+{
+    public long Sum => Keys + Values;
+
+    public static StoredBytes operator +(StoredBytes left, StoredBytes right) => new(left.Keys + right.Keys, left.Values + right.Values);
+
+    public static StoredBytes operator -(StoredBytes left, StoredBytes right) => new(left.Keys - right.Keys, left.Values - right.Values);
 }

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using KeysByLease = System.Collections.Immutable.ImmutableSortedDictionary<long, System.Collections.Immutable.ImmutableSortedSet<byte[]>>;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>A lease and the keys that are deleted when it expires or is revoked. The id is never zero, but can be negative.</summary>
-internal sealed record Lease(long Id, long TtlSeconds, ImmutableSortedSet<byte[]> Keys)
+/// <summary>A lease. Its keys are deleted when it expires or is revoked. The id is never zero, but can be negative.</summary>
+internal sealed record Lease(long Id, long TtlSeconds, int KeyCount)
 {
     /// <summary>The time that a new leader gives this lease; zero for the full time to live.</summary>
     public long RemainingMilliseconds { get; init; }
@@ -26,42 +27,53 @@ internal sealed class LeaseTable
     private static readonly ImmutableSortedSet<byte[]> s_noKeys = ImmutableSortedSet.Create<byte[]>(KeyOrder.Instance);
     private readonly ImmutableSortedDictionary<long, Lease> _leases;
 
-    private LeaseTable(ImmutableSortedDictionary<long, Lease> leases) => _leases = leases;
+    /// <summary>The keys that were attached in the index's tree. Older runs list the others.</summary>
+    private readonly KeysByLease _recent;
 
-    public static LeaseTable Empty { get; } = new(ImmutableSortedDictionary<long, Lease>.Empty);
+    private LeaseTable(ImmutableSortedDictionary<long, Lease> leases, KeysByLease recent) => (_leases, _recent) = (leases, recent);
+
+    public static LeaseTable Empty { get; } = new(ImmutableSortedDictionary<long, Lease>.Empty, KeysByLease.Empty);
 
     public int Count => _leases.Count;
 
     public IEnumerable<Lease> All => _leases.Values;
 
-    /// <summary>Creates a table from a snapshot. The keys of each lease must be in ascending order.</summary>
-    public static LeaseTable Restored(IEnumerable<(long Id, long TtlSeconds, long Remaining, IEnumerable<byte[]> Keys)> leases) => new(
-        leases.ToImmutableSortedDictionary(
-            lease => lease.Id,
-            lease => new Lease(lease.Id, lease.TtlSeconds, lease.Keys.ToImmutableSortedSet(KeyOrder.Instance))
-            {
-                RemainingMilliseconds = lease.Remaining,
-            }));
+    /// <summary>Creates a table from a snapshot.</summary>
+    public static LeaseTable Restored(IEnumerable<Lease> leases, Dictionary<long, List<byte[]>> recentKeys) => new(
+        leases.ToImmutableSortedDictionary(lease => lease.Id, lease => lease),
+        recentKeys.ToImmutableSortedDictionary(lease => lease.Key, lease => lease.Value.ToImmutableSortedSet(KeyOrder.Instance)));
+
+    /// <summary>Lists the recent keys of one lease from a key on, or those of all leases if the id is zero.</summary>
+    public IEnumerable<LeaseKey> ListRecent(long id, byte[] from)
+    {
+        if (id == 0) return _recent.SelectMany(lease => lease.Value.Select(key => new LeaseKey(lease.Key, key)));
+        var keys = _recent.GetValueOrDefault(id, s_noKeys);
+        var first = keys.IndexOf(from) is var at && at < 0 ? ~at : at;
+        return Enumerable.Range(first, keys.Count - first).Select(next => new LeaseKey(id, keys[next]));
+    }
+
+    public LeaseTable WithoutRecentKeys() => new(_leases, KeysByLease.Empty);
 
     public Lease? Find(long id) => _leases.GetValueOrDefault(id);
 
     /// <summary>Adds a lease without keys.</summary>
-    public LeaseTable With(long id, long ttlSeconds) => new(_leases.Add(id, new(id, ttlSeconds, s_noKeys)));
+    public LeaseTable With(long id, long ttlSeconds) => new(_leases.Add(id, new(id, ttlSeconds, 0)), _recent);
 
-    public LeaseTable Replace(Lease lease) => new(_leases.SetItem(lease.Id, lease));
+    public LeaseTable Replace(Lease lease) => new(_leases.SetItem(lease.Id, lease), _recent);
 
     /// <summary>Removes a lease. Its keys must be deleted separately.</summary>
-    public LeaseTable Without(long id) => new(_leases.Remove(id));
+    public LeaseTable Without(long id) => new(_leases.Remove(id), _recent.Remove(id));
 
     /// <summary>Moves a key from one lease to another. Zero stands for no lease, and a lease that was removed is ignored.</summary>
-    public LeaseTable Move(byte[] key, long from, long to)
+    public LeaseTable Move(byte[] key, long from, long to) => Attach(key, from, isAdded: false).Attach(key, to, isAdded: true);
+
+    private LeaseTable Attach(byte[] key, long id, bool isAdded)
     {
-        var leases = _leases;
-        if (from != 0 && leases.TryGetValue(from, out var oldLease))
-            leases = leases.SetItem(from, oldLease with { Keys = oldLease.Keys.Remove(key) });
-        if (to != 0 && leases.TryGetValue(to, out var newLease))
-            leases = leases.SetItem(to, newLease with { Keys = newLease.Keys.Add(key) });
-        return new(leases);
+        if (id == 0 || Find(id) is not { } lease) return this;
+        var keys = _recent.GetValueOrDefault(id, s_noKeys);
+        return new(
+            _leases.SetItem(id, lease with { KeyCount = lease.KeyCount + (isAdded ? 1 : -1) }),
+            _recent.SetItem(id, isAdded ? keys.Add(key) : keys.Remove(key)));
     }
 
     private sealed class KeyOrder : IComparer<byte[]>

@@ -5,8 +5,8 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Scans the keys that were live at a revision, without allocation. A scan at the newest revision skips subtrees without live keys, such as
-/// the consumed part of a queue. A scan at an older revision must visit every key.
+/// Scans the keys that were live at a revision. A scan at the newest revision skips deleted ranges, such as the consumed part of a
+/// queue. A scan at an older revision must visit every key. Without index files, it allocates nothing.
 /// </summary>
 internal ref struct LiveKeys
 {
@@ -15,11 +15,15 @@ internal ref struct LiveKeys
 
     private readonly KeyInterval _interval;
     private readonly long _revision;
+    private readonly IEnumerator<KeyVersion?>? _merged;
     private Path _path;
     private int _depth;
     private IndexLeaf _leaf;
     private int _slot;
     private KeyVersion? _found;
+
+    /// <summary>Wraps a scan of several runs, in which null stands for a skipped version.</summary>
+    public LiveKeys(IEnumerable<KeyVersion?> merged) => (_merged, _leaf) = (merged.GetEnumerator(), null!);
 
     public LiveKeys(KeyIndexRoot root, KeyInterval interval, long revision)
     {
@@ -39,7 +43,7 @@ internal ref struct LiveKeys
     }
 
     /// <summary>The key that <see cref="MoveNext"/> found, with its version at the scan's revision.</summary>
-    public readonly IndexSlot Current => new(_leaf.Slots[_slot].Key, _found!);
+    public readonly IndexSlot Current => new(_found!.Key, _found);
 
     /// <summary>The number of newer versions and tombstones skipped while scanning an old revision.</summary>
     public long SkippedVersions { get; private set; }
@@ -48,7 +52,18 @@ internal ref struct LiveKeys
 
     public readonly LiveKeys GetEnumerator() => this;
 
+    public readonly void Dispose() => _merged?.Dispose();
+
     public bool MoveNext()
+    {
+        if (_merged is null) return MoveInTree();
+        for (; _merged.MoveNext(); SkippedVersions++)
+            if ((_found = _merged.Current) is not null)
+                return true;
+        return false;
+    }
+
+    private bool MoveInTree()
     {
         do
         {
@@ -116,7 +131,7 @@ internal ref struct LiveKeys
     {
         for (var i = from; i < branch.Count; i++)
         {
-            if (!IsNewest || branch.Children[i].Live > 0)
+            if (!IsNewest || branch.Children[i].Counts.Live > 0)
             {
                 return i;
             }

@@ -56,14 +56,29 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
 
         // A received snapshot now refers to old files, and the scan may not see its state.
         if (_holdCount != values.Files.HoldCount) _files.Clear();
-        var spentBytes = _scan.Advance(getIndex(), budgetBytes, _isMoving ? Collect : Measure);
+
+        // Index files never change, so only their merges can move values.
+        var index = getIndex();
+        IsFinished = index.HasFiles;
+        if (IsFinished) return 0;
+        var spentBytes = _scan.Advance(index, budgetBytes, _isMoving ? Collect : Measure);
         if (values.Writer.TryWrite(_batch)) MovedBytes += _batch.Sum(item => item.Bytes.Length);
         else _files.Clear();
         _batch.Clear();
         if (_scan.IsFinished && _isMoving) Retire([.. _files.Values]);
-        else if (_scan.IsFinished) Choose();
+        else if (_scan.IsFinished) Choose(values.Files.GetFreeBytes());
         IsFinished = _files.Count == 0;
         return spentBytes;
+    }
+
+    /// <summary>Returns the files that are worth emptying, if the index is in files. Those record what they use.</summary>
+    public IEnumerable<int> Choose(IEnumerable<ValueFile> candidates, RunSet runs, long freeBytes)
+    {
+        foreach (var (number, use) in runs.Files.SelectMany(run => run.Summary.ValueFiles))
+            _usedBytes[number] = _usedBytes.GetValueOrDefault(number) + use.UsedBytes;
+        _files = candidates.Where(file => _usedBytes.ContainsKey(file.Number)).ToDictionary(file => file.Number);
+        Choose(freeBytes);
+        return _files.Keys;
     }
 
     private long Measure(KeyVersion version, ValueReference value)
@@ -73,11 +88,11 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         return 0;
     }
 
-    private void Choose()
+    private void Choose(long freeBytes)
     {
         Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
         var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
-        var freeBytes = values.Files.GetFreeBytes() - values.Options.ReserveBytes - SnapshotBytes;
+        freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
         var (roomBytes, isFirst) = (Math.Min(limit, freeBytes / 2), true);
         foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
         {

@@ -12,7 +12,7 @@ internal sealed class ValueScan
     /// <summary>The cost of a version, even if its value is not read.</summary>
     private const int VersionBytes = 32;
 
-    private KeyVersion? _nextVersion;
+    private KeyVersion? _last;
 
     /// <summary>The scan has not begun this key, or any later one.</summary>
     public byte[] NextKey { get; set; } = [];
@@ -22,18 +22,20 @@ internal sealed class ValueScan
     /// <summary>Continues until a budget is spent, and returns the bytes spent. The visitor returns how many bytes it has read.</summary>
     public long Advance(KeyIndexRoot index, long budgetBytes, Func<KeyVersion, ValueReference, long> visit)
     {
-        using var slots = index.All(NextKey).GetEnumerator();
-        var (spent, version, key) = (0L, _nextVersion, (byte[]?)null);
-        for (; spent < budgetBytes; version = version.Older)
-        {
-            IsFinished = version is null && !slots.MoveNext();
-            if (IsFinished) break;
-            if (version is null) (key, version) = slots.Current;
-            spent += VersionBytes + (version.Reference is { } reference ? visit(version, reference) : 0);
-        }
-
-        _nextVersion = version;
-        if (key is not null) NextKey = [.. key, 0];
+        using var versions = ListRest(index).GetEnumerator();
+        var spent = 0L;
+        while (spent < budgetBytes && !(IsFinished = !versions.MoveNext()))
+            spent += VersionBytes + ((_last = versions.Current).Reference is { } reference ? visit(_last, reference) : 0);
+        if (_last is not null) NextKey = [.. _last.Key, 0];
         return spent;
+    }
+
+    private IEnumerable<KeyVersion> ListRest(KeyIndexRoot index) => index.HasFiles && _last is not null
+        ? index.Versions(_last.Key, _last.ModRevision - 1)
+        : ListOlder(_last).Concat(index.Versions(NextKey));
+
+    private static IEnumerable<KeyVersion> ListOlder(KeyVersion? last)
+    {
+        for (var version = last?.Older; version is not null; version = version.Older) yield return version;
     }
 }

@@ -38,14 +38,14 @@ internal static class LeaseAnswers
         return (ttl, granted);
     }
 
-    public static EncodedAnswer EncodeKeys(Lease lease, MemoryBudget memory)
+    public static EncodedAnswer EncodeKeys(IEnumerable<byte[]> keys, MemoryBudget memory)
     {
         long size = 0;
-        foreach (var key in lease.Keys) size += WireWriter.LengthFieldSize(key.Length);
+        foreach (var key in keys) size += WireWriter.LengthFieldSize(key.Length);
         if (!KeyValueAnswer.TryAllocate(size, memory, out var payload)) return new(size, default);
         using var charge = new KeyValueAnswer.Charge(payload, memory);
         var writer = new WireWriter(payload);
-        foreach (var key in lease.Keys) writer.Bytes(5, key);
+        foreach (var key in keys) writer.Bytes(5, key);
         return new(size, payload);
     }
 

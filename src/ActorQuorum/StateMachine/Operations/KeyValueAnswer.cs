@@ -17,6 +17,9 @@ internal static class KeyValueAnswer
     /// </summary>
     public const int SizeLimitBytes = 512 << 20;
 
+    private const int MaxPageKeys = 2048;
+    private const int MaxPageKeyBytes = 256 << 10;
+
     public static long GetSize(in IndexSlot slot, bool keysOnly) => WireWriter.LengthFieldSize(MessageSize(slot, keysOnly));
 
     public static EncodedAnswer Put(in IndexSlot previous, MemoryBudget? memory)
@@ -38,7 +41,8 @@ internal static class KeyValueAnswer
         KeyIndexRoot root, in DeleteRangeFields fields, int deleted, long sizeLimitBytes, MemoryBudget? memory)
     {
         var size = 0L;
-        for (var sizing = root.Scan(fields.Interval); fields.WantsPrevious && sizing.MoveNext();)
+        using var sizing = fields.WantsPrevious ? root.Scan(fields.Interval) : default;
+        while (fields.WantsPrevious && sizing.MoveNext())
         {
             size += GetSize(sizing.Current, keysOnly: false);
             if (size > sizeLimitBytes) return null;
@@ -53,7 +57,8 @@ internal static class KeyValueAnswer
         using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         writer.Number(2, deleted);
-        for (var writing = root.Scan(fields.Interval); fields.WantsPrevious && writing.MoveNext();)
+        using var writing = fields.WantsPrevious ? root.Scan(fields.Interval) : default;
+        while (fields.WantsPrevious && writing.MoveNext())
         {
             Write(ref writer, 3, writing.Current, keysOnly: false);
         }
@@ -80,13 +85,20 @@ internal static class KeyValueAnswer
     /// Encodes the first <paramref name="selected"/> keys of a range, in key order. Returns null if the response would be too large.
     /// </summary>
     public static EncodedAnswer? Range(
-        KeyIndexRoot root, in RangeFields fields, int selected, int count, long sizeLimitBytes, MemoryBudget? memory)
+        KeyIndexRoot root, in RangeFields fields, long revision, int selected, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
         var hasMore = selected < count && !fields.CountOnly;
         var size = GetTrailerSize(hasMore, count);
         var remaining = selected;
-        for (var sizing = root.Scan(fields.Interval); remaining > 0 && sizing.MoveNext(); remaining--)
+
+        // Decoding a page from the index files twice would cost more than keeping it.
+        var page = root.HasFiles && selected <= MaxPageKeys ? new List<KeyVersion>(selected) : null;
+        var keyBytes = 0L;
+        using var sizing = root.Scan(fields.Interval, revision);
+        for (; remaining > 0 && sizing.MoveNext(); remaining--)
         {
+            if ((keyBytes += sizing.Current.Key.Length) > MaxPageKeyBytes) page = null;
+            page?.Add(sizing.Current.Newest);
             size += GetSize(sizing.Current, fields.KeysOnly);
             if (size > sizeLimitBytes)
             {
@@ -102,7 +114,8 @@ internal static class KeyValueAnswer
         using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload);
         remaining = selected;
-        for (var writing = root.Scan(fields.Interval); remaining > 0 && writing.MoveNext(); remaining--)
+        using var writing = page is null ? root.Scan(fields.Interval, revision) : new(page);
+        for (; remaining > 0 && writing.MoveNext(); remaining--)
         {
             Write(ref writer, 2, writing.Current, fields.KeysOnly);
         }

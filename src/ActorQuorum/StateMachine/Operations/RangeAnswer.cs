@@ -21,7 +21,10 @@ internal static class RangeAnswer
     public static EncodedAnswer? Encode(
         KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
     {
-        if (revision != KeyIndexRoot.Newest || !fields.IsInKeyOrder)
+        // Kubernetes reads each later page of a list at the revision of the first. With index files, no compaction changes a root.
+        var isOldPage = revision != KeyIndexRoot.Newest && root.HasFiles && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
+        var oldCount = isOldPage ? root.TryCount(fields.Interval, revision) : null;
+        if ((revision != KeyIndexRoot.Newest && oldCount is null) || !fields.IsInKeyOrder)
         {
             return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
         }
@@ -32,20 +35,21 @@ internal static class RangeAnswer
             return isFound ? KeyValueAnswer.Range(found, fields.KeysOnly, memory) : default(EncodedAnswer);
         }
 
-        var count = root.Count(fields.Interval);
+        var count = oldCount ?? root.Count(fields.Interval);
         var selected = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
-        return KeyValueAnswer.Range(root, fields, selected, count, sizeLimitBytes, memory);
+        return KeyValueAnswer.Range(root, fields, revision, selected, count, sizeLimitBytes, memory);
     }
 
     private static EncodedAnswer? CollectAndEncode(
         KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
     {
-        var (count, matches, sizeBytes) = (0, 0, 0L);
+        var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
         foreach (var slot in root.Scan(fields.Interval, revision))
         {
             count++;
             if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
             matches++;
+            if (root.HasFiles) loadedBytes += root.Sizes.Measure(slot.Newest, withKey: true).Keys;
             sizeBytes += KeyValueAnswer.GetSize(slot, fields.KeysOnly);
         }
 
@@ -63,8 +67,9 @@ internal static class RangeAnswer
         var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
         var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
         var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
-        var (budget, workBytes) = (isQuery ? memory : null, (long)capacity * VersionSort.GetBytesPerKey(fields.SortTarget));
-        if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(workBytes, default);
+        var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
+        var budget = isQuery || (root.HasFiles && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
+        if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(isQuery ? workBytes : sizeBytes, default);
         try
         {
             var found = Collect(root, fields, revision, new KeyVersion[capacity], isLimitedFirst);
@@ -83,7 +88,8 @@ internal static class RangeAnswer
         KeyIndexRoot root, in RangeFields fields, long revision, KeyVersion[] found, bool isLimitedFirst)
     {
         var filled = 0;
-        for (var scan = root.Scan(fields.Interval, revision); found.Length > 0 && scan.MoveNext();)
+        using var scan = root.Scan(fields.Interval, revision);
+        while (found.Length > 0 && scan.MoveNext())
         {
             if (IsOutOfBounds(scan.Current.Newest, fields)) continue;
             if (filled == found.Length)

@@ -1,4 +1,6 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Operations;
@@ -51,6 +53,7 @@ internal ref struct RequestCost
     /// <summary>An invalid query is cheap, because it is refused at once.</summary>
     public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, KeyIndexRoot index, long revision)
     {
+        using var reads = DiskReads.Forbid();
         var cost = new RequestCost(index, revision, MaxCheapReadKeys, MaxCheapReadBytes);
         return kind switch
         {
@@ -143,6 +146,11 @@ internal ref struct RequestCost
     {
         var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
 
+        // Every member loads the keys up to twice the limit of such a range, whether or not it builds the response.
+        if (ScansHistory && _index.HasFiles && _revision == KeyIndexRoot.Newest && (!range.IsInKeyOrder || range.Revision > 0)
+            && range.Limit > 0 && !FitsIntoMemory(range))
+            return false;
+
         // The range may also visit the keys that the transaction has put.
         if (!range.Interval.IsSingle) _keysLeft -= _puts;
         if (readsValues) _bytesLeft -= _putBytes;
@@ -157,7 +165,31 @@ internal ref struct RequestCost
     private bool TryAdd(KeyInterval interval, long limit, bool readsValues, long revision = KeyIndexRoot.Newest)
     {
         if (!interval.IsSingle) _ranges++;
-        var scan = _index.Scan(interval, revision);
+        try
+        {
+            if (_index.HasFiles && !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft)
+                && _index.Count(interval) > _keysLeft)
+                return false;
+            return TryScan(interval, limit, readsValues, revision);
+        }
+        catch (ValueUnavailableException) when (!ScansHistory)
+        {
+            return false;
+        }
+    }
+
+    private readonly bool FitsIntoMemory(in RangeFields range)
+    {
+        var (count, sizeBytes) = (0L, 0L);
+        using var scan = _index.Scan(range.Interval, range.Revision > 0 ? range.Revision : KeyIndexRoot.Newest);
+        for (; count / 2 < range.Limit && scan.MoveNext(); count++)
+            sizeBytes += _index.Sizes.Measure(scan.Current.Newest, withKey: true).Keys;
+        return count <= range.Limit || sizeBytes <= HeapAccount.Process.LargestRequestBytes;
+    }
+
+    private bool TryScan(KeyInterval interval, long limit, bool readsValues, long revision)
+    {
+        using var scan = _index.Scan(interval, revision);
         for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
         {
             _bytesLeft -= scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0);

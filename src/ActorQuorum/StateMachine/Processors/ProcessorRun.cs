@@ -1,3 +1,4 @@
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
@@ -29,8 +30,16 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
             return transaction.Unavailable is { } failure ? throw failure : refusal;
         }
 
-        HasChanged = transaction.HasRewritten ? CoalesceWrites(transaction.WrittenKeys, before) : transaction.WrittenKeys.Count > 0;
-        return null;
+        try
+        {
+            HasChanged = transaction.HasRewritten ? CoalesceWrites(transaction.WrittenKeys, before) : transaction.WrittenKeys.Count > 0;
+            return null;
+        }
+        catch (ValueUnavailableException)
+        {
+            index.Revert(before);
+            throw;
+        }
     }
 
     /// <summary>

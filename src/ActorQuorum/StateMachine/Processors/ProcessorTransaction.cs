@@ -61,7 +61,7 @@ public sealed class ProcessorTransaction
     public Bytes? Get(Bytes key)
     {
         Charge(key);
-        return _index.Current.TryFind(key.Span, out var found) ? (Bytes?)Read(found.Newest) : null;
+        return Find(key) is { } found ? (Bytes?)Read(found) : null;
     }
 
     /// <summary>Writes a key.</summary>
@@ -72,7 +72,8 @@ public sealed class ProcessorTransaction
         Charge(key);
         Count(key.Length + (long)value.Length);
         TrackWrite(key);
-        _index.Put(key.Span, value.IsEmpty ? default : value.ToArray(), Revision + 1);
+        Guard((key, value, revision: Revision + 1), static (index, put) =>
+            index.Put(put.key.Span, put.value.IsEmpty ? default : put.value.ToArray(), put.revision));
     }
 
     /// <summary>Deletes a key.</summary>
@@ -81,10 +82,10 @@ public sealed class ProcessorTransaction
     public bool Delete(Bytes key)
     {
         Charge(key);
-        if (!_index.Current.TryFind(key.Span, out _)) return false;
+        if (Find(key) is not { } found) return false;
         Count(key.Length);
         TrackWrite(key);
-        _index.Delete(key.Span, Revision + 1);
+        _index.Delete(found, Revision + 1);
         return true;
     }
 
@@ -98,15 +99,12 @@ public sealed class ProcessorTransaction
         ArgumentNullException.ThrowIfNull(range);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         Charge();
-        var found = new List<KeyVersion>();
-        foreach (var slot in _index.Current.Scan(range.Interval))
+        return new LazyRange(Guard(new List<KeyVersion>(), (index, found) =>
         {
-            if (found.Count == limit) break;
-            Charge();
-            found.Add(slot.Newest);
-        }
-
-        return new LazyRange(found, this);
+            using var scan = index.Current.Scan(range.Interval);
+            for (; found.Count < limit && scan.MoveNext(); found.Add(scan.Current.Newest)) Charge();
+            return found;
+        }), this);
     }
 
     /// <summary>Counts the keys in a range.</summary>
@@ -116,7 +114,7 @@ public sealed class ProcessorTransaction
     {
         ArgumentNullException.ThrowIfNull(range);
         Charge();
-        return _index.Current.Count(range.Interval);
+        return Guard(range.Interval, static (index, keys) => index.Current.Count(keys));
     }
 
     /// <summary>Disables the transaction after the handler has returned.</summary>
@@ -127,11 +125,17 @@ public sealed class ProcessorTransaction
             ? new(new CollectableValue(() => Load(version)).Memory)
             : new(Load(version));
 
-    private ReadOnlyMemory<byte> Load(KeyVersion version)
+    private ReadOnlyMemory<byte> Load(KeyVersion version) => Guard(version, static (_, stored) => stored.Value);
+
+    private KeyVersion? Find(Bytes key) =>
+        Guard(key, static (index, key) => index.Current.TryFind(key.Span, out var found) ? found.Newest : null);
+
+    /// <summary>Remembers a failed read, because the handler may catch the exception.</summary>
+    private T Guard<TState, T>(TState state, Func<KeyIndex, TState, T> read)
     {
         try
         {
-            return version.Value;
+            return read(_index, state);
         }
         catch (ValueUnavailableException failure)
         {

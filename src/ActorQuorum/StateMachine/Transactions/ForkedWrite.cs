@@ -1,5 +1,5 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Transactions;
@@ -8,25 +8,39 @@ namespace ActorQuorum.StateMachine.Transactions;
 /// A write that runs on another thread, because it is expensive or must read the disk, and so could delay heartbeats. It edits a fork of
 /// the index, which the store adopts afterwards.
 /// </summary>
-internal sealed class ForkedWrite(PreparedWrite write, KeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
+/// <param name="origin">The store's index.</param>
+/// <param name="spill">Takes the changes that do not fit into memory. Null if the index has no files.</param>
+/// <param name="changes">Releases the files of those changes after the command.</param>
+/// <param name="write">The write.</param>
+internal sealed class ForkedWrite(KeyIndex origin, RunStack? spill, IndexChanges changes, Func<PreparedWrite, KeyIndex, WriteOutcome> write)
 {
-    public KeyIndex Index => index;
+    public KeyIndex Index { get; } = origin.Fork(spill);
+
+    /// <summary>If set, the work is only a check, and this continues a command that has passed it.</summary>
+    public Func<CommandResult?>? Then { get; init; }
+
+    public Func<PreparedWrite, KeyIndex, WriteOutcome> Write => write;
+
+    public PreparedWrite Prepared { get; init; }
 
     public WriteOutcome? Outcome { get; private set; }
 
     /// <summary>Why the write has no outcome although it has run.</summary>
-    public ValueUnavailableException? Failure { get; private set; }
+    public IOException? Failure { get; private set; }
 
     public void Run()
     {
         try
         {
-            Outcome = write.Apply(index, kind, request);
-            index.History.SortPending();
+            var outcome = write(Prepared, Index);
+            Index.CompleteFork();
+            Outcome = outcome;
         }
-        catch (ValueUnavailableException failure)
+        catch (IOException failure) when (failure is ValueUnavailableException or DiskFullException)
         {
             Failure = failure;
         }
+
+        if (spill is { HasFiles: true }) changes.Add(static _ => { }, spill.Release);
     }
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 
@@ -9,6 +10,7 @@ namespace ActorQuorum.StateMachine.Transactions;
 internal static class KeyValueEdits
 {
     private const int KeysPerBatch = 1024;
+    private const int KeyBytesPerBatch = 1 << 20;
 
     /// <summary>
     /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
@@ -44,19 +46,26 @@ internal static class KeyValueEdits
     }
 
     /// <summary>Enumerates the keys of a range in small batches. The caller can delete each key that it gets.</summary>
-    public static IEnumerable<byte[]> FindKeys(KeyIndex index, KeyInterval interval)
+    public static IEnumerable<KeyVersion> FindKeys(KeyIndex index, KeyInterval interval)
     {
-        for (var batch = new List<byte[]>(); ; interval = new((byte[])[.. batch[^1], 0], interval.RangeEnd))
+        for (var batch = new List<KeyVersion>(); ; interval = new((byte[])[.. batch[^1].Key, 0], interval.RangeEnd))
         {
             batch.Clear();
-            FindBatch(index.Current, interval, batch);
+            var isLast = FindBatch(index.Current, interval, batch);
             foreach (var key in batch) yield return key;
-            if (batch.Count < KeysPerBatch) yield break;
+            if (isLast || interval.IsSingle) yield break;
         }
     }
 
-    private static void FindBatch(KeyIndexRoot index, KeyInterval interval, List<byte[]> batch)
+    private static bool FindBatch(KeyIndexRoot index, KeyInterval interval, List<KeyVersion> batch)
     {
-        for (var scan = index.Scan(interval); batch.Count < KeysPerBatch && scan.MoveNext();) batch.Add(scan.Current.Key);
+        var keyBytes = 0;
+        foreach (var (key, newest) in index.Scan(interval))
+        {
+            batch.Add(newest);
+            if (batch.Count == KeysPerBatch || (keyBytes += key.Length) >= KeyBytesPerBatch) return false;
+        }
+
+        return true;
     }
 }

@@ -13,7 +13,7 @@ internal readonly record struct WriteOutcome(Refusal? Refusal, EncodedAnswer Ans
 internal readonly record struct PreparedWrite(long Revision, long Compacted, RevisionGaps Gaps, long AnswerLimitBytes, MemoryBudget? Memory)
 {
     /// <summary>Applies a put, a delete or a txn. The request must be well-formed.</summary>
-    /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
+    /// <exception cref="ValueUnavailableException">The index is unchanged, except by a delete.</exception>
     public WriteOutcome Apply(KeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (kind == CommandKind.Put && PutFields.Read(request, out var put) is null) return Apply(index, put);

@@ -14,6 +14,7 @@ internal sealed class TxnPath
     private readonly RevisionGaps _gaps;
     private Refusal? _putRefusal;
     private Refusal? _rangeRefusal;
+    private int _operations;
     private bool _writes;
     private bool _dependsOnWrites;
 
@@ -65,6 +66,9 @@ internal sealed class TxnPath
             }
 
             _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
+
+            // Any operation can find that it needs an index file.
+            _dependsOnWrites |= index.HasFiles && (_operations++ > 0 || !operation.IsOnOneKey);
             _dependsOnWrites |= operation.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && operation.DependsOnState);
         }
     }

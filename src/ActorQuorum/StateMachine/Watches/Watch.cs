@@ -25,6 +25,12 @@ internal enum WatchState
 internal sealed class Watch : IDisposable
 {
     private const int MaxVersionsPerRead = 64 << 10;
+
+    /// <summary>A longer read of the index files leaves the shared thread, even if they are cached.</summary>
+    private const int MaxCheapChanges = 2048;
+
+    /// <summary>The memory for a change from an index file and for its predecessor, besides their keys.</summary>
+    private const int LoadedChangeBytes = 400;
     private readonly WatchHub _hub;
     private readonly bool _wasCompacted;
 
@@ -65,31 +71,32 @@ internal sealed class Watch : IDisposable
     {
         if (_hub.IsStopped || Group is null) return WatchState.Closed;
         if (_wasCompacted) return WatchState.Compacted;
-        var history = _hub.Source.History;
-        var (start, initialCount, state) = (Next, changes.Count, WatchState.UpToDate);
-        var reader = history.ReadFrom(start);
+        var (source, start, initialCount) = (_hub.Source, Next, changes.Count);
+        var history = source.History;
+        using var reader = new ChangeReader(source, start, Options);
 
         // The client may know changes that are lost. Check after creating the reader, which must not get past an unnoticed gap.
         if (history.Gaps.Contains(_from)) return WatchState.Compacted;
-        var (revision, versions, sizeBytes) = (start - 1, 0, 0L);
-        while (reader.MoveNext())
+        var (revision, latest, versions, sizeBytes, loadedBytes) = (start - 1, reader.Latest, 0, 0L, 0L);
+        while (history.Oldest <= start && reader.MoveNext())
         {
-            var version = reader.Current;
-            if (version.ModRevision > revision)
+            if (reader.Revision > revision || (changes.Count == maxListed && reader.ReadsFiles))
             {
                 if (changes.Count - initialCount >= maxChanges || sizeBytes >= maxBytes || versions >= MaxVersionsPerRead)
                 {
-                    state = WatchState.Behind;
+                    latest = revision;
                     break;
                 }
 
-                revision = version.ModRevision;
+                revision = reader.Revision;
             }
 
-            versions++;
-            if (changes.Count == maxListed || !Options.Includes(version)) continue;
+            if (++versions > MaxCheapChanges && reader.ReadsFiles && DiskReads.AreForbidden) throw DiskReads.NotCached();
+            if (changes.Count == maxListed || reader.Load() is not { } version) continue;
             changes.Add(version);
             sizeBytes += version.Key.Length + version.ValueLength;
+            if (reader.ReadsFiles && (loadedBytes += LoadedChangeBytes + (2L * version.Key.Length)) > _hub.MaxLoadedBytes)
+                throw TooLarge(revision);
         }
 
         // A concurrent compaction may have dropped versions during the read.
@@ -99,20 +106,36 @@ internal sealed class Watch : IDisposable
             return WatchState.Compacted;
         }
 
-        Next = state == WatchState.Behind ? revision + 1 : Math.Max(start, reader.Latest + 1);
-        return state;
+        Next = Math.Max(start, latest + 1);
+        return latest < reader.Latest || (reader.ReadsFiles && latest < history.Revision) ? WatchState.Behind : WatchState.UpToDate;
     }
 
-    /// <summary>Enumerates the changes of one revision without collecting them.</summary>
+    /// <summary>Like <see cref="Read"/> into an empty list, but it waits for index files on another thread.</summary>
+    /// <exception cref="QuorumException">An index file is damaged, or a revision does not fit into memory.</exception>
+    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed = int.MaxValue)
+    {
+        try
+        {
+            using var reads = DiskReads.Forbid();
+            return new(Read(changes, maxChanges, maxBytes, maxListed));
+        }
+        catch (ValueUnavailableException)
+        {
+            return new(ReadFromDiskAsync(changes, maxChanges, maxBytes, maxListed));
+        }
+    }
+
+    /// <summary>Enumerates the changes of one revision without collecting them. It can wait for index files.</summary>
     /// <exception cref="ValueUnavailableException">The revision has been compacted, so changes may be missing.</exception>
     public IEnumerable<KeyVersion> ReadRevision(long revision)
     {
-        var history = _hub.Source.History;
-        var reader = history.ReadFrom(revision);
-        while (reader.MoveNext() && reader.Current.ModRevision == revision)
-            if (Options.Includes(reader.Current))
-                yield return reader.Current;
-        if (history.Oldest > revision)
+        var source = _hub.Source;
+        using var files = source.Older.Pin();
+        using var reader = new ChangeReader(source, revision, Options);
+        while (reader.MoveNext() && reader.Revision == revision)
+            if (reader.Load() is { } change)
+                yield return change;
+        if (source.History.Oldest > revision)
             throw new ValueUnavailableException(ValueProblem.Gone, null, $"Revision {revision} has been compacted.");
     }
 
@@ -127,4 +150,26 @@ internal sealed class Watch : IDisposable
 
     /// <summary>Closes the watch. <see cref="OnReady"/> may still be called once.</summary>
     public void Dispose() => _hub.Close(this);
+
+    private static QuorumException TooLarge(long revision) => new(
+        QuorumError.TooLarge,
+        $"the changes of revision {revision} do not fit into this member's memory; read the keys again and watch from there, "
+        + "and delete fewer keys at a time");
+
+    private async Task<WatchState> ReadFromDiskAsync(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed)
+    {
+        try
+        {
+            changes.Clear();
+            return await _hub.Reader
+                .RunOnThreadAsync(this, watch => watch.Read(changes, maxChanges, maxBytes, maxListed), CancellationToken.None)
+                .ConfigureAwait(false);
+        }
+        catch (ValueUnavailableException)
+        {
+            // A merge has replaced the file.
+            changes.Clear();
+            return WatchState.Behind;
+        }
+    }
 }

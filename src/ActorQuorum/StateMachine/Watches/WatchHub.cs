@@ -1,10 +1,18 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Watches;
 
-internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted);
+internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted, RunSet Older)
+{
+    /// <summary>Returns the history in memory that has a revision, or null.</summary>
+    public KeyHistory? FindHistory(long revision) => revision > History.Start ? History : FindSealed(revision);
+
+    private KeyHistory? FindSealed(long revision) =>
+        Older.All.OfType<MemoryRun>().FirstOrDefault(run => run.History.Start < revision && revision <= run.LastRevision)?.History;
+}
 
 /// <summary>
 /// Manages the watches of a store, and wakes a waiting watch when a key in its range changes. Changes are matched against the watches
@@ -17,7 +25,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private readonly WatchGroups _groups = new();
     private readonly List<WatchGroup> _found = [];
     private readonly List<Watch> _ready = [];
-    private volatile WatchSource _source = new(history, compacted);
+    private volatile WatchSource _source = new(history, compacted, RunSet.Empty);
     private volatile bool _isStopped;
     private int _count;
     private int _waiting;
@@ -72,10 +80,16 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     {
         if (Count == 0) return revision;
         var recent = _source.History.FindRecent(RetainedBytes);
-        if (!isExact || !_gate.TryEnter()) return recent;
+        return isExact ? Math.Max(recent, FindReadByAll()) : recent;
+    }
+
+    /// <summary>Returns a revision that all watches have read, or zero if that is not known at once.</summary>
+    public long FindReadByAll()
+    {
+        if (!_gate.TryEnter()) return 0;
         var matched = _waiting == Count ? _matchedRevision : 0;
         _gate.Exit();
-        return Math.Max(recent, matched);
+        return matched;
     }
 
     /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
@@ -86,8 +100,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         if (Volatile.Read(ref _waiting) > 0) Schedule();
     }
 
-    /// <summary>Switches to the history of a newly installed snapshot.</summary>
-    public void ReplaceSource(KeyHistory history, CompactedRevision compacted) => _source = new(history, compacted);
+    /// <summary>Switches to the history of a newly installed snapshot, or to other runs with the same content.</summary>
+    public void ReplaceSource(KeyHistory history, CompactedRevision compacted, RunSet older) => _source = new(history, compacted, older);
 
     /// <summary>Closes all watches when the node stops.</summary>
     public void Stop()
@@ -179,7 +193,15 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private void MatchBatch(List<Watch> woken)
     {
         var (source, first, versions) = (_source, _matchedRevision + 1, 0);
-        var reader = source.History.ReadFrom(first);
+        if (source.FindHistory(first) is not { } memory)
+        {
+            // The changes are in index files, so each watch reads them for itself.
+            WakeAll(woken);
+            Volatile.Write(ref _matchedRevision, source.History.Start);
+            return;
+        }
+
+        var reader = memory.ReadFrom(first);
         var matchedRevision = reader.Latest;
         while (reader.MoveNext())
         {

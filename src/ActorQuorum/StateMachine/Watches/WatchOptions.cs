@@ -9,6 +9,9 @@ internal sealed record WatchOptions(KeyInterval Keys)
 
     public bool SkipsDeletes { get; init; }
 
+    /// <summary>Whether <see cref="Watch.GetPrevious"/> need not find versions in index files.</summary>
+    public bool SkipsPrevious { get; init; }
+
     public bool Includes(KeyVersion change) => Accepts(change) && Keys.Contains(change.Key);
 
     public bool Accepts(KeyVersion change) => !(change.IsLive ? SkipsPuts : SkipsDeletes);

@@ -122,7 +122,7 @@ public sealed class SnapshotReceivingTests
         disk.CreateDirectory("snapshots");
         using (var writer = new SnapshotWriter(disk.Open("snapshots/a", create: true), SnapshotRig.Head(9)))
         {
-            writer.Write([KeyValueRestore.NewestFormat + 1]);
+            writer.Write([StateHead.NewestFormat + 1]);
             writer.Complete();
         }
 

@@ -148,7 +148,7 @@ public sealed class AccessRulesTests
         Refusal? Check()
         {
             Command.TryDecode(txn, out var kind, out var request, out var caller).ShouldBeTrue();
-            return AccessRules.Check(_rig.State, caller, kind, request, _rig.Store.View.Index.Leases);
+            return AccessRules.Check(_rig.State, caller, kind, request, _rig.Store.View.Index);
         }
     }
 

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Auth;
 using FsCheck;
@@ -26,8 +25,7 @@ public sealed class KeyRightsTests
         var keys = Gen.Choose(0, 4).SelectMany(count => Gen.ArrayOf(Keys.Few, count));
         Prop.ForAll(permissions.ToArbitrary(), keys.ToArbitrary(), (granted, requested) =>
         {
-            var order = Comparer<byte[]>.Create((left, right) => left.AsSpan().SequenceCompareTo(right));
-            new KeyRights(granted).Include(requested.ToImmutableSortedSet(order))
+            new KeyRights(granted).Include(from => requested.Where(key => Keys.Order.Compare(key, from) >= 0).Min(Keys.Order))
                 .ShouldBe(requested.All(key => granted.Any(permission => Has(permission, key))));
         }).Check(FixedCases.Config.WithMaxTest(5000));
     }

@@ -15,6 +15,7 @@ internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInva
         if (node.Values.Store is not { } store) return;
         var ((found, healed), before) = (store.Damaged.Totals, _before.GetValueOrDefault(node.Number));
         if (found > 0 && !node.Values.WasDamaged) Require(false, $"{node.Name} has found a damaged value, but no fault has damaged one");
+        if (node.Actors!.Replica.IsIndexDamaged && !node.Values.WasDamaged) Require(false, $"{node.Name} has a damaged index file");
         if (before == (healed, store.New.LacksRoom)) return;
         coverage.Healed += healed - before.Healed;
         if (store.New.LacksRoom && !before.LacksRoom) coverage.FullDisks++;

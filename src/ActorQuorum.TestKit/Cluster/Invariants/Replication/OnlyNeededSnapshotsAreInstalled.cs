@@ -17,7 +17,8 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
         var log = node.Core.Log;
         var hasEntry = snapshot.Index <= log.BaseIndex || (snapshot.Index <= log.LastIndex && log.TermAt(snapshot.Index) == snapshot.Term);
         if (!hasEntry && term >= node.Core.Term) return;
-        if (arrived.IsNeededToApply && node.Values.WasDamaged && term >= node.Core.Term && snapshot.Index > node.AppliedIndex)
+        var isNeeded = arrived.IsStateDamaged || (arrived.IsNeededToApply && snapshot.Index > node.AppliedIndex);
+        if (isNeeded && node.Values.WasDamaged && term >= node.Core.Term)
         {
             coverage.Values.SnapshotsForBlockedNodes++;
             return;

@@ -88,6 +88,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     {
         if (snapshot.References is null) return [ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values: null)];
         coverage.Values.SnapshotsWithReferences++;
+        if (snapshot.References.Keys is not null) coverage.Values.FileLists++;
         using var values = node.Values.Open();
         if (node.Values.FindUnreadable(snapshot) is not { } location)
         {

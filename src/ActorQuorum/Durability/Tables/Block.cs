@@ -1,0 +1,138 @@
+using System.Buffers;
+using System.Buffers.Binary;
+
+namespace ActorQuorum.Durability.Tables;
+
+/// <summary>Where a block is in its file. Whoever points to a block knows its checksum, so a misplaced block counts as damaged.</summary>
+internal readonly record struct BlockAddress(long Offset, int Length, uint Crc)
+{
+    public static BlockAddress Read(ref RowReader row) => new(row.Number(), (int)row.Number(), row.Checksum());
+}
+
+/// <summary>
+/// A verified block of a sorted table (docs/internals/formats.md, "An index file"). Rows are ordered by ascending key, and then by
+/// descending revision. Each key omits what it shares with the first one, so any row can be read without those before it.
+/// </summary>
+internal readonly ref struct Block
+{
+    /// <summary>The end of the first row (4), the number of rows (2) and the level (1).</summary>
+    public const int TrailerBytes = 7;
+
+    private readonly ReadOnlySpan<byte> _bytes;
+    private readonly ReadOnlySpan<byte> _firstKey;
+    private readonly ReadOnlySpan<byte> _starts;
+    private readonly int _firstEnd;
+
+    public Block(ReadOnlySpan<byte> bytes)
+    {
+        _bytes = bytes;
+        _firstEnd = BinaryPrimitives.ReadInt32LittleEndian(bytes[^TrailerBytes..]);
+        Count = BinaryPrimitives.ReadUInt16LittleEndian(bytes[^3..]);
+        _starts = bytes[^(TrailerBytes + (sizeof(ushort) * (Count - 1)))..];
+        _firstKey = new RowReader(bytes[1..]).Bytes();
+    }
+
+    public int Count { get; }
+
+    public bool IsLeaf => _bytes[^1] == 0;
+
+    /// <summary>Returns the number of rows before a position.</summary>
+    public int CountBefore(ReadOnlySpan<byte> key, long revision)
+    {
+        var common = key.CommonPrefixLength(_firstKey);
+        if (common < _firstKey.Length && (common == key.Length || key[common] < _firstKey[common])) return 0;
+        var (low, high) = (0, Count);
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            var row = Open(middle);
+            var shared = (int)row.Number();
+            var order = shared > common ? -1 : row.Bytes().SequenceCompareTo(key[shared..]);
+            if (order < 0 || (order == 0 && row.Number() > revision)) low = middle + 1;
+            else high = middle;
+        }
+
+        return low;
+    }
+
+    public Row GetRow(int at)
+    {
+        var row = Open(at);
+        return new() { Prefix = _firstKey[..(int)row.Number()], Suffix = row.Bytes(), Revision = row.Number(), Fields = row };
+    }
+
+    private RowReader Open(int at) =>
+        new(at == 0 ? _bytes : _bytes[(_firstEnd + BinaryPrimitives.ReadUInt16LittleEndian(_starts[(sizeof(ushort) * (at - 1))..]))..]);
+}
+
+internal ref struct Row
+{
+    public ReadOnlySpan<byte> Prefix;
+    public ReadOnlySpan<byte> Suffix;
+    public long Revision;
+    public RowReader Fields;
+
+    public readonly byte[] CopyKey() => [.. Prefix, .. Suffix];
+
+    public readonly bool HasKey(ReadOnlySpan<byte> key) => key.StartsWith(Prefix) && key[Prefix.Length..].SequenceEqual(Suffix);
+}
+
+/// <summary>Reads what <see cref="RowWriter"/> has written.</summary>
+internal ref struct RowReader(ReadOnlySpan<byte> bytes)
+{
+    private readonly ReadOnlySpan<byte> _bytes = bytes;
+    private int _at;
+
+    public long Number()
+    {
+        var number = 0L;
+        for (var shift = 0; ; shift += 7)
+        {
+            var next = _bytes[_at++];
+            number |= (long)(next & 0x7f) << shift;
+            if (next < 0x80) return number;
+        }
+    }
+
+    public long Signed() => Number() is var number ? (number >>> 1) ^ -(number & 1) : 0;
+
+    public uint Checksum() => BinaryPrimitives.ReadUInt32LittleEndian(Take(sizeof(uint)));
+
+    public ReadOnlySpan<byte> Bytes() => Take((int)Number());
+
+    private ReadOnlySpan<byte> Take(int length) => _bytes.Slice((_at += length) - length, length);
+}
+
+internal static class RowWriter
+{
+    private const int MaxNumberBytes = 10;
+
+    public static void Number(this ArrayBufferWriter<byte> row, long number)
+    {
+        var bytes = row.GetSpan(MaxNumberBytes);
+        var count = 0;
+        for (; (ulong)number > 0x7f; number >>>= 7) bytes[count++] = (byte)(number | 0x80);
+        bytes[count] = (byte)number;
+        row.Advance(count + 1);
+    }
+
+    public static void Signed(this ArrayBufferWriter<byte> row, long number) => row.Number((number << 1) ^ (number >> 63));
+
+    public static void Checksum(this ArrayBufferWriter<byte> row, uint crc)
+    {
+        BinaryPrimitives.WriteUInt32LittleEndian(row.GetSpan(sizeof(uint)), crc);
+        row.Advance(sizeof(uint));
+    }
+
+    public static void Bytes(this ArrayBufferWriter<byte> row, ReadOnlySpan<byte> bytes)
+    {
+        row.Number(bytes.Length);
+        row.Raw(bytes);
+    }
+
+    public static void Raw(this ArrayBufferWriter<byte> row, ReadOnlySpan<byte> bytes)
+    {
+        bytes.CopyTo(row.GetSpan(bytes.Length));
+        row.Advance(bytes.Length);
+    }
+}

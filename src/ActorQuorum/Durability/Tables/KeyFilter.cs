@@ -1,0 +1,43 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Tables;
+
+/// <summary>A Bloom filter for the keys of one leaf. About one absent key in a hundred passes it.</summary>
+internal static class KeyFilter
+{
+    private const int BitsPerKey = 10;
+    private const int Probes = 6;
+
+    public static uint Hash(ReadOnlySpan<byte> key) => Crc32C.Append(0, key);
+
+    public static byte[] Build(List<uint> hashes)
+    {
+        var bits = new byte[((hashes.Count * BitsPerKey) + 7) / 8];
+        foreach (var hash in hashes)
+        {
+            for (var (probe, state) = (0, (ulong)hash); probe < Probes; probe++)
+            {
+                var bit = NextBit(ref state, bits.Length);
+                bits[bit / 8] |= (byte)(1 << (bit % 8));
+            }
+        }
+
+        return bits;
+    }
+
+    /// <summary>An empty filter lets every key pass.</summary>
+    public static bool MayContain(ReadOnlySpan<byte> bits, ReadOnlySpan<byte> key)
+    {
+        if (bits.IsEmpty) return true;
+        for (var (probe, state) = (0, (ulong)Hash(key)); probe < Probes; probe++)
+        {
+            var bit = NextBit(ref state, bits.Length);
+            if ((bits[bit / 8] & (1 << (bit % 8))) == 0) return false;
+        }
+
+        return true;
+    }
+
+    private static int NextBit(ref ulong state, int filterBytes) =>
+        (int)((((state = (state + 1) * 0x9E37_79B9_7F4A_7C15) >> 32) * 8 * (ulong)filterBytes) >> 32);
+}

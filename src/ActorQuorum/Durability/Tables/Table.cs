@@ -1,0 +1,128 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.Durability.Tables;
+
+/// <summary>
+/// An immutable sorted table in an index file: a B-tree of <see cref="Block"/>s. A row of a branch has a lower bound for its child's rows,
+/// the child's address and its filter. Nothing is in memory except what the cache holds. Any thread can read.
+/// </summary>
+/// <remarks>A read throws <see cref="ValueUnavailableException"/> without a value if a block is damaged, gone or not cached.</remarks>
+internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
+{
+    /// <summary>The revision of a lower bound that comes before all rows of its key.</summary>
+    public const long BeforeAll = long.MaxValue;
+
+    /// <summary>Its length is zero if the table is empty.</summary>
+    public BlockAddress Root => root;
+
+    /// <summary>Decodes the row of a key in a table with unique keys. It suits <see cref="DiskReads.TryWithout"/>.</summary>
+    public T? Find<T>(ReadOnlySpan<byte> key, Func<Row, T> decode)
+        where T : class
+    {
+        byte[] buffer = [];
+        try
+        {
+            for (var address = root; address.Length > 0 && TryLoad(address, ref buffer, keeps: true);)
+            {
+                var block = new Block(buffer.AsSpan(0, address.Length));
+                var before = block.CountBefore(key, BeforeAll - 1);
+                if (block.IsLeaf) return before < block.Count && block.GetRow(before) is var row && row.HasKey(key) ? decode(row) : null;
+                var child = block.GetRow(Math.Max(0, before - 1)).Fields;
+                address = BlockAddress.Read(ref child);
+                if (!KeyFilter.MayContain(child.Bytes(), key)) break;
+            }
+
+            return null;
+        }
+        finally
+        {
+            BufferPool.Return(buffer);
+        }
+    }
+
+    /// <summary>Returns a cursor whose first row is the first one at or after a position.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="revision">The highest revision of that key.</param>
+    /// <param name="keeps">Whether to cache the blocks. A scan of the whole store would displace those that are in use.</param>
+    public Cursor Seek(ReadOnlySpan<byte> key, long revision = long.MaxValue, bool keeps = true) =>
+        new(this, key, Math.Min(revision, BeforeAll - 1), keeps);
+
+    private bool TryLoad(BlockAddress address, ref byte[] buffer, bool keeps)
+    {
+        if (buffer.Length < address.Length)
+        {
+            var larger = BufferPool.Rent(Math.Max(address.Length, 2 * store.Options.BlockBytes));
+            BufferPool.Return(buffer);
+            buffer = larger;
+        }
+
+        return store.TryReadBlock(file, address.Offset, address.Crc, buffer.AsSpan(0, address.Length), keeps);
+    }
+
+    /// <summary>Reads rows in order, and holds one block of each level.</summary>
+    internal sealed class Cursor : IDisposable
+    {
+        private readonly Table _table;
+        private readonly bool _keeps;
+        private readonly Level? _leaf;
+
+        public Cursor(Table table, ReadOnlySpan<byte> key, long revision, bool keeps)
+        {
+            (_table, _keeps) = (table, keeps);
+            for (var address = table.Root; address.Length > 0; address = _leaf.Child)
+            {
+                var block = Load(_leaf = new(_leaf), address);
+                _leaf.At = block.CountBefore(key, revision) - 1;
+                if (block.IsLeaf) break;
+                _leaf.At = Math.Max(0, _leaf.At);
+            }
+        }
+
+        /// <summary>The row is valid until the cursor moves.</summary>
+        public Row Current => _leaf!.Block.GetRow(_leaf.At);
+
+        public bool MoveNext() => Advance(_leaf);
+
+        public void Dispose()
+        {
+            for (var level = _leaf; level is not null; level = level.Parent)
+            {
+                BufferPool.Return(level.Buffer);
+                level.Buffer = [];
+            }
+        }
+
+        private bool Advance(Level? level)
+        {
+            if (level is null) return false;
+            if (++level.At < level.Count) return true;
+            if (!Advance(level.Parent)) return false;
+            Load(level, level.Parent!.Child);
+            return true;
+        }
+
+        private Block Load(Level level, BlockAddress address)
+        {
+            if (!_table.TryLoad(address, ref level.Buffer, _keeps)) throw DiskReads.NotCached();
+            (level.Length, level.At) = (address.Length, 0);
+            var block = level.Block;
+            level.Count = block.Count;
+            return block;
+        }
+
+        private sealed class Level(Level? parent)
+        {
+            public byte[] Buffer = [];
+            public int Length;
+            public int Count;
+            public int At;
+
+            public Level? Parent => parent;
+
+            public Block Block => new(Buffer.AsSpan(0, Length));
+
+            public BlockAddress Child => Block.GetRow(At).Fields is var fields ? BlockAddress.Read(ref fields) : default;
+        }
+    }
+}

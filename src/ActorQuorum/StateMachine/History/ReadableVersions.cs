@@ -1,0 +1,24 @@
+namespace ActorQuorum.StateMachine.History;
+
+/// <summary>Picks the versions that a read can see, from a sequence in which each key's versions go from newest to oldest.</summary>
+/// <param name="compacted">The oldest readable revision.</param>
+/// <param name="revision">The newest one.</param>
+internal sealed class ReadableVersions(long compacted, long revision = long.MaxValue)
+{
+    private byte[]? _key;
+    private bool _isKeyComplete;
+
+    /// <summary>Whether the last accepted version is the first of its key.</summary>
+    public bool IsNewKey { get; private set; }
+
+    public bool Accept(KeyVersion version)
+    {
+        if (version.ModRevision > revision) return false;
+        IsNewKey = !version.HasKey(_key);
+        if (_isKeyComplete && !IsNewKey) return false;
+        (_key, _isKeyComplete) = (version.Key, version.ModRevision <= compacted);
+
+        // To a reader, a tombstone below the compacted revision is the same as a key that never existed.
+        return version.IsLive || version.ModRevision >= compacted;
+    }
+}

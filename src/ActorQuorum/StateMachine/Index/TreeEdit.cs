@@ -1,0 +1,137 @@
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Adds one version to the copy-on-write B+tree. It changes the nodes of the current edition in place, and copies older ones. If the
+/// key's predecessor cannot be read, it throws and changes nothing.
+/// </summary>
+internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition, RunSet older)
+{
+    private readonly ReadOnlySpan<byte> _key = key;
+
+    /// <summary>The right half of a split node, which the parent must insert.</summary>
+    private IndexChild? _right;
+
+    public ReadOnlyMemory<byte> Value { get; init; }
+
+    public long Lease { get; init; }
+
+    public bool IsDelete { get; init; }
+
+    public bool KeepsValue { get; init; }
+
+    /// <summary>The version before the new one. A caller that knows it saves the search in the older runs.</summary>
+    public KeyVersion? Previous { get; set; }
+
+    public KeyVersion Added { get; private set; } = null!;
+
+    public KeyCounts Delta { get; private set; }
+
+    /// <summary>Returns the new root.</summary>
+    public IndexNode ApplyTo(IndexNode root)
+    {
+        root = Write(root, isRightmost: true);
+        if (_right is not { } right) return root;
+        var top = new IndexBranch(edition);
+        top.Insert(0, new IndexChild([], root, root.Counts));
+        top.Insert(1, right);
+        return top;
+    }
+
+    private IndexNode Write(IndexNode node, bool isRightmost) =>
+        node is IndexBranch branch ? WriteBranch(branch, isRightmost) : WriteLeaf((IndexLeaf)node, isRightmost);
+
+    private IndexLeaf WriteLeaf(IndexLeaf leaf, bool isRightmost)
+    {
+        var writable = leaf.Edition == edition ? leaf : leaf.Copy(edition);
+        var at = writable.Search(_key);
+        if (at >= 0)
+        {
+            ref var slot = ref writable.Slots[at];
+            slot.Newest = CreateVersion(slot.Key, slot.Newest);
+            return writable;
+        }
+
+        at = ~at;
+        var storedKey = _key.ToArray();
+        var inserted = new IndexSlot(storedKey, CreateVersion(storedKey, null));
+        if (writable.Count < IndexNode.Capacity)
+        {
+            writable.Insert(at, inserted);
+            return writable;
+        }
+
+        var splitIndex = GetSplitIndex(at, isRightmost);
+        var right = writable.SplitOff(splitIndex);
+        if (at > splitIndex || splitIndex == IndexNode.Capacity)
+        {
+            right.Insert(at - splitIndex, inserted);
+        }
+        else
+        {
+            writable.Insert(at, inserted);
+        }
+
+        _right = new IndexChild(right.Slots[0].Key, right, right.Counts);
+        return writable;
+    }
+
+    private IndexBranch WriteBranch(IndexBranch branch, bool isRightmost)
+    {
+        var writable = branch.Edition == edition ? branch : branch.Copy(edition);
+        var at = writable.Search(_key);
+        ref var child = ref writable.Children[at];
+        child.Node = Write(child.Node, isRightmost && at == writable.Count - 1);
+        child.Counts += Delta;
+        if (_right is not { } sibling)
+        {
+            return writable;
+        }
+
+        child.Counts -= sibling.Counts;
+        _right = null;
+        at++;
+        if (writable.Count < IndexNode.Capacity)
+        {
+            writable.Insert(at, sibling);
+            return writable;
+        }
+
+        var splitIndex = GetSplitIndex(at, isRightmost);
+        var right = writable.SplitOff(splitIndex);
+        if (at > splitIndex || splitIndex == IndexNode.Capacity)
+        {
+            right.Insert(at - splitIndex, sibling);
+        }
+        else
+        {
+            writable.Insert(at, sibling);
+        }
+
+        _right = new IndexChild(right.Children[0].LowKey, right, right.Counts);
+        return writable;
+    }
+
+    // A full node is normally split in half. An append at the right edge of the tree starts a new node instead, so that ascending inserts
+    // fill their nodes completely. Doing the same elsewhere in the tree could leave many nodes with only one key.
+    private static int GetSplitIndex(int at, bool isRightmost) =>
+        isRightmost && at == IndexNode.Capacity ? IndexNode.Capacity : IndexNode.Capacity / 2;
+
+    private KeyVersion CreateVersion(byte[] storedKey, KeyVersion? inTree)
+    {
+        Previous = inTree ?? Previous ?? older.FindLive(storedKey);
+        if (IsDelete && Previous is not { IsLive: true }) throw new InvalidOperationException("Only a live key can be deleted.");
+        Added = IsDelete ? KeyVersion.Tombstone(storedKey, Previous!, revision)
+            : KeepsValue ? KeyVersion.KeepValue(Previous!, revision, Lease)
+            : KeyVersion.Put(storedKey, Previous, revision, Value, Lease);
+        if (inTree is null && Previous is not null)
+        {
+            Added.DropOlder();
+            Added.CoversLive = true;
+        }
+
+        Delta = KeyCounts.Of(Added) - (inTree is null ? default : KeyCounts.Of(inTree));
+        return Added;
+    }
+}

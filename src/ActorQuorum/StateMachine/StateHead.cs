@@ -1,0 +1,93 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>The start of the state in a snapshot (docs/internals/formats.md, "The key-value store's state").</summary>
+internal readonly record struct StateHead(byte Format, int Level, long Revision, long Compacted, long Live)
+{
+    /// <summary>The first byte of the state at the initial feature level. Releases without levels can read this format.</summary>
+    public const byte FormatWithoutLevel = 2;
+
+    /// <summary>The first byte of the state at level 2. The level follows it.</summary>
+    public const byte FormatWithLevel = 3;
+
+    /// <summary>The first byte of a state with skipped revisions. Such a state is never at the initial level.</summary>
+    public const byte FormatWithGaps = 4;
+
+    /// <summary>The first byte of the state from level 3 on. It has the list of gaps, even if empty, and the leases' times.</summary>
+    public const byte FormatWithLeaseTimes = 5;
+
+    /// <summary>The first byte of a state that ends with write sessions and idempotency keys.</summary>
+    public const byte FormatWithWrites = 6;
+
+    /// <summary>
+    /// The first byte of a state with password hashes from etcd. Earlier releases refuse it, instead of rejecting those users' logins.
+    /// </summary>
+    public const byte FormatWithBcrypt = 7;
+
+    /// <summary>Precedes one of the formats above, in which a list of index files replaces the keys.</summary>
+    public const byte FormatWithFileList = 8;
+
+    /// <summary>Precedes a revision and one of the formats up to 7, which has only the versions after that revision.</summary>
+    public const byte FormatOfTransfer = 9;
+
+    /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
+    public const byte NewestFormat = FormatOfTransfer;
+
+    public bool HasFileList { get; init; }
+
+    /// <summary>Null unless the state has <see cref="FormatOfTransfer"/>.</summary>
+    public long? Since { get; init; }
+
+    public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
+
+    public static StateHead Read(ISnapshotSource source, int supportedLevel = FeatureLevel.Current)
+    {
+        var first = source.ReadByte();
+        long? since = first == FormatOfTransfer ? source.ReadNumber() : null;
+        var format = first is FormatWithFileList or FormatOfTransfer ? source.ReadByte() : first;
+        if (format is 0 or FormatWithFileList or FormatOfTransfer)
+            throw source.Damaged($"the state has format {format}, which does not exist" + (first == 0 ? "" : $" within format {first}"));
+        if (format > NewestFormat)
+            throw source.Newer($"the state has format {format}, but this release only reads formats 1 to {NewestFormat}");
+
+        var level = format > FormatWithoutLevel ? source.ReadNumber() : FeatureLevel.Initial;
+        if (level < FeatureLevel.Initial) throw source.Damaged($"the state has feature level {level}, which does not exist");
+        if (level > supportedLevel)
+            throw source.Newer($"the state has feature level {level}, but this release supports only level {supportedLevel}");
+        if ((level == FeatureLevel.Initial && first >= FormatWithGaps)
+            || (level < FeatureLevel.LeaseTimes && first >= FormatWithLeaseTimes)
+            || (level < FeatureLevel.WriteSessions && first >= FormatWithWrites)
+            || (level < FeatureLevel.IndexFiles && first >= FormatWithFileList))
+            throw source.Damaged($"the state has format {first}, which feature level {level} does not have");
+
+        var (revision, compacted, live) = (source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
+        if (revision < 1 || compacted > revision || live > int.MaxValue)
+            throw source.Damaged($"revision {revision}, compacted {compacted} and {live} keys are inconsistent");
+        return new(format, (int)level, revision, compacted, live)
+        {
+            HasFileList = first == FormatWithFileList,
+            Since = since,
+            Gaps = format >= FormatWithGaps ? RevisionGaps.ReadFrom(source, revision, compacted) : RevisionGaps.None,
+        };
+    }
+
+    public void WriteTo(ISnapshotSink sink)
+    {
+        if (HasFileList) sink.Write([FormatWithFileList]);
+        if (Since is { } since)
+        {
+            sink.Write([FormatOfTransfer]);
+            sink.WriteNumber(since);
+        }
+
+        sink.Write([Format]);
+        if (Format > FormatWithoutLevel) sink.WriteNumber(Level);
+        sink.WriteNumber(Revision);
+        sink.WriteNumber(Compacted - CompactedRevision.None);
+        sink.WriteNumber(Live);
+        if (Format >= FormatWithGaps) Gaps.WriteTo(sink);
+    }
+}

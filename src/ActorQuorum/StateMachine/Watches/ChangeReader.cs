@@ -1,0 +1,69 @@
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Watches;
+
+/// <summary>Reads the changes from a revision on: to the end of the older runs if it is in them, and otherwise from memory.</summary>
+internal struct ChangeReader : IDisposable
+{
+    /// <summary>After this many changes of other keys in one revision, a search is cheaper than reading on.</summary>
+    private const int MaxUnwanted = 256;
+
+    private readonly WatchSource _source;
+    private readonly WatchOptions _options;
+    private IEnumerator<KeyChange>? _stored;
+    private int _unwanted;
+    private KeyHistory.Reader _recent;
+    private KeyChange _change;
+
+    public ChangeReader(WatchSource source, long revision, WatchOptions options)
+    {
+        (_source, _options) = (source, options);
+        if (revision <= source.History.Start) _stored = source.Older.Changes(revision).GetEnumerator();
+        else _recent = source.History.ReadFrom(revision);
+    }
+
+    public readonly bool ReadsFiles => _stored is not null;
+
+    /// <summary>The last revision that this reader covers.</summary>
+    public readonly long Latest => ReadsFiles ? _source.History.Start : _recent.Latest;
+
+    public readonly long Revision => ReadsFiles ? _change.Revision : _recent.Current.ModRevision;
+
+    public bool MoveNext()
+    {
+        if (_stored is null) return _recent.MoveNext();
+        if (_unwanted == MaxUnwanted)
+        {
+            var isBefore = _options.Keys.Start.Span.SequenceCompareTo(_change.Key) > 0;
+            _stored.Dispose();
+            _stored = _source.Older.Changes(_change.Revision + (isBefore ? 0 : 1), _options.Keys.Start).GetEnumerator();
+            _unwanted = 0;
+        }
+
+        // If a key changes twice in a revision, only its last version counts.
+        for (var previous = _change; _stored.MoveNext();)
+        {
+            if ((_change = _stored.Current).CompareTo(previous) == 0) continue;
+            _unwanted = _change.Revision == previous.Revision && !_options.Keys.Contains(_change.Key) ? _unwanted + 1 : 0;
+            return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns the current change with its predecessor, or null if the watch does not want it.</summary>
+    public readonly KeyVersion? Load()
+    {
+        if (ReadsFiles && !_options.Keys.Contains(_change.Key)) return null;
+        var change = ReadsFiles ? _source.Older.Find(_change.Key, _change.Revision) : _recent.Current;
+        if (change is null || !_options.Includes(change)) return null;
+        var before = change.ModRevision - 1;
+        return !_options.SkipsPrevious && (ReadsFiles || change.CoversLive) && change.At(before) is null
+            && _source.Older.Find(change.Key, before) is { IsLive: true } previous
+                ? change.WithOlder(previous)
+                : change;
+    }
+
+    public readonly void Dispose() => _stored?.Dispose();
+}

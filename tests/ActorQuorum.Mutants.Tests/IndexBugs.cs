@@ -1,0 +1,39 @@
+using System.Collections.Immutable;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Mutants.Tests;
+
+/// <summary>Bugs in the code that keeps keys in index files.</summary>
+public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
+{
+    private const string Node = "src/ActorQuorum/";
+    private const string State = Node + "StateMachine/";
+
+    private static readonly ImmutableArray<Mutant> All =
+    [
+        Bug("index file not flushed before its snapshot", ["PowerLoss"],
+            new Edit(Node + "Durability/Tables/TableWriter.cs", "File.Writing!.Flush();", "")),
+        Bug("index file deleted while a snapshot lists it", ["Crash"],
+            new Edit(Node + "Actors/Values/IndexReclaimer.cs", "|| disk.Snapshots.RefersTo(file.Number)", "")),
+        Bug("merge drops a tombstone that hides an older run", ["Crash"],
+            new Edit(State + "Index/RunMerge.cs", ">= oldest || coversLive", ">= oldest")),
+        Bug("value file retired although it was open at the capture", ["Crash"],
+            new Edit(State + "FileListCapture.cs", "in _complete.Where(", "in _complete.Concat(store.Files.All).Where(")),
+        Bug("transfer leaves out compacted deletes", ["Partition", "Crash"],
+            new Edit(State + "FileList.cs", "&& revision >= Head.Compacted", ""),
+            new Edit(State + "KeyValueRestore.cs", "CheckCount(source, files.Runs.NetKeys);", "")),
+        Bug("damaged index is not replaced", ["DamageValues"],
+            new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = node.IsIndexDamaged,", "")),
+    ];
+
+    public static TheoryData<string> Names => GetNames(All);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
+
+    private static Mutant Bug(string name, ImmutableArray<string> faults, params Edit[] edits) => new(name, [.. edits])
+    {
+        Nodes = 3, Seconds = 10, Faults = faults, ValueFiles = true, Compacts = true, Snapshots = true, Options = ["IndexFiles"],
+    };
+}

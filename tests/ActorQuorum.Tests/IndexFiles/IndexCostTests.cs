@@ -1,0 +1,152 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.StateMachine.Auth;
+using ActorQuorum.Tests.StateMachine.Transactions;
+using ActorQuorum.Tests.Values;
+
+namespace ActorQuorum.Tests.IndexFiles;
+
+/// <summary>What requests read from index files, and what they keep in memory. Nothing is cached.</summary>
+public sealed class IndexCostTests
+{
+    private const int Keys = 8000;
+    private const int MemoryBytes = 50_000;
+    private const long Lease = -5;
+
+    private readonly ValueRig _rig = IndexRig.Create(MemoryBytes);
+    private readonly long _fileBytes;
+
+    public IndexCostTests()
+    {
+        _rig.Apply(LeaseRequests.Grant(Lease, 60));
+        for (var i = 0; i < Keys; i++) _rig.Apply(StoredText.Put(ValueRig.Key(i), "v", i % 2 * Lease));
+        _rig.Flush();
+        _fileBytes = _rig.Store.View.Index.Older.FileBytes;
+    }
+
+    [Fact]
+    public void A_restart_reads_no_keys()
+    {
+        _rig.Snapshots.Newest!.SizeBytes.ShouldBeLessThan(1000);
+        _rig.CountReadBytes(_rig.Restart).ShouldBe(0);
+        _rig.Get(ValueRig.Key(77)).ShouldBe("v");
+    }
+
+    [Fact]
+    public void A_page_is_counted_without_reading_its_range_also_at_an_old_revision()
+    {
+        var revision = _rig.Store.Revision;
+        _rig.Apply(StoredText.Delete(ValueRig.Key(5000)));
+
+        _rig.CountReadBytes(() => ReadPage().Count.ShouldBe(Keys - 1)).ShouldBeLessThan(_fileBytes / 50);
+        _rig.CountReadBytes(() => ReadPage(revision).Count.ShouldBe(Keys)).ShouldBeLessThan(_fileBytes / 50);
+    }
+
+    [Fact]
+    public void A_search_for_a_new_key_rarely_reads_a_leaf()
+    {
+        (CountReads("") - CountReads("+")).ShouldBeGreaterThan(950);
+
+        int CountReads(string suffix)
+        {
+            _rig.Files.ReadSizes.Clear();
+            for (var i = 0; i < 1000; i++) _rig.Get(ValueRig.Key(i) + suffix);
+            return _rig.Files.ReadSizes.Count;
+        }
+    }
+
+    [Fact]
+    public void A_scan_jumps_over_deleted_keys()
+    {
+        Delete("key", ValueRig.Key(7000));
+        _rig.Merge(count: _rig.Store.View.Index.Older.All.Length - 1);
+
+        _rig.CountReadBytes(() => ReadPage().Kvs[0].Key.ToStringUtf8().ShouldBe(ValueRig.Key(7000))).ShouldBeLessThan(_fileBytes / 8);
+    }
+
+    [Theory]
+    [InlineData(false, Keys)]
+    [InlineData(true, Keys / 2)]
+    public void A_huge_delete_goes_to_files_as_one_revision(bool isByLease, int deleted)
+    {
+        var revision = (isByLease ? _rig.Apply(LeaseRequests.Revoke(Lease)) : Delete("key", "kez"))!.Revision;
+
+        _rig.Store.Publish(1, 1).MemoryBytes.ShouldBeLessThan(MemoryBytes);
+        _rig.BytesReadWhileApplying.ShouldBe(0);
+        ReadPage().Count.ShouldBe(Keys - deleted);
+        using var watch = _rig.Store.Watches.Open(new(new("key"u8.ToArray(), "kez"u8.ToArray())), revision, static () => { });
+        watch.ReadRevision(revision).Count(change => !change.IsLive && watch.GetPrevious(change) is not null).ShouldBe(deleted);
+        using var narrow = _rig.Store.Watches.Open(new(new("key4001"u8.ToArray(), default)), revision, static () => { });
+        _rig.CountReadBytes(() => narrow.ReadRevision(revision).Count().ShouldBe(1)).ShouldBeLessThan(_fileBytes / 6);
+        _rig.Store.Watches.MaxLoadedBytes = MemoryBytes;
+        Should.Throw<QuorumException>(() => watch.Read(new List<KeyVersion>(), 1, 1)).Error.ShouldBe(QuorumError.TooLarge);
+    }
+
+    [Fact]
+    public void A_huge_delete_waits_for_room_on_the_disk()
+    {
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + (_fileBytes / 4);
+        Delete("key", "kez").ShouldBeNull();
+        ReadPage().Count.ShouldBe(Keys);
+
+        _rig.Disk.CapacityBytes = long.MaxValue;
+        while (_rig.Store.Continue() is null) _rig.Store.BackgroundWork?.Invoke();
+
+        ReadPage().Count.ShouldBe(0);
+        _rig.Flush();
+    }
+
+    [Fact]
+    public void The_keys_of_a_lease_are_checked_for_permissions_on_the_worker()
+    {
+        string[] lines = ["user add root", "user grant root root", "user add a", "role add r", "user grant a r", "role grant r k key5 2"];
+        foreach (var line in lines.Append("enable")) Change(line);
+        var caller = new Caller(CallerKind.User, "a", _rig.Store.Auth.Users["a"].CredentialRevision);
+
+        _rig.Apply(LeaseRequests.Revoke(Lease, caller))!.Error!.ShouldContain("permission denied");
+        Change("role grant r key5 l 2");
+        _rig.Apply(LeaseRequests.Revoke(Lease, caller))!.Error.ShouldBeNull();
+
+        (_rig.Store.View.Index.Live, _rig.BytesReadWhileApplying).ShouldBe((Keys / 2, 0));
+
+        void Change(string line) =>
+            _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse(line), Caller.Process))!.Error.ShouldBeNull(line);
+    }
+
+    [Fact]
+    public void A_merge_is_dropped_unless_all_its_inputs_are_still_in_the_index()
+    {
+        Delete("key", "key1");
+        var runs = _rig.Store.View.Index.Older;
+
+        runs.Replace(new([runs.All[0], runs.All[2]]), runs.All[0]).ShouldBeSameAs(runs);
+    }
+
+    [Fact]
+    public void No_flipped_bit_is_believed()
+    {
+        var run = _rig.Store.View.Index.Older.Files.ShouldHaveSingleItem();
+        for (var offset = 0L; offset < _fileBytes; offset += (_fileBytes - 1) / 7)
+        {
+            _rig.Disk.FlipBit(_rig.Values.Files.GetPath(run.File.Number), offset);
+            Should.Throw<ValueUnavailableException>(() => _rig.Merge()).Problem.ShouldBe(ValueProblem.Damaged);
+            run.Verify().ShouldContain((int?)null);
+            _rig.Disk.FlipBit(_rig.Values.Files.GetPath(run.File.Number), offset);
+        }
+
+        run.Verify().ShouldNotContain((int?)null);
+    }
+
+    private CommandResult? Delete(string key, string end) =>
+        _rig.Apply(Command.Encode(CommandKind.DeleteRange, Txns.Delete(key, end).RequestDeleteRange));
+
+    private RangeResponse ReadPage(long revision = 0)
+    {
+        var page = new RangeRequest { Key = Txns.Bytes("key"), RangeEnd = Txns.Bytes("key7999+"), Limit = 10, Revision = revision };
+        return RangeResponse.Parser.ParseFrom(_rig.Store.View.Query(Command.Encode(CommandKind.Range, page)).Payload.Span);
+    }
+}

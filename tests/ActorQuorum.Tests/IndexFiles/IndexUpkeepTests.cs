@@ -1,0 +1,161 @@
+using ActorQuorum.Actors.Storage;
+using ActorQuorum.Configuration;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Tests.IndexFiles;
+
+/// <summary>Simulated nodes merge, transfer, repair and free their index files.</summary>
+public sealed class IndexUpkeepTests
+{
+    private SimulatedCluster _cluster = null!;
+    private SimulatedNode _leader = null!;
+    private SimulatedNode _follower = null!;
+    private int _chunks;
+
+    [Theory]
+    [InlineData(false, 1, 12)]
+    [InlineData(true, 30, 60)]
+    public void A_member_gets_only_the_changes_that_it_lacks_unless_they_are_compacted(bool compacts, int minChunks, int maxChunks)
+    {
+        Start();
+        _cluster.Crash(_follower);
+        _cluster.Delete(_leader, "k1");
+        Fill(300, 50);
+        if (compacts) _cluster.Compact(_leader, _leader.Revision);
+        Fill(350, 25);
+        _cluster.RunFor(TimeSpan.FromSeconds(6));
+
+        _cluster.Restart(_follower);
+        _cluster.RunUntilConverged();
+
+        _follower.Digest.ShouldBe(_leader.Digest);
+        _chunks.ShouldBeInRange(minChunks, maxChunks);
+    }
+
+    [Fact]
+    public void An_interrupted_transfer_continues()
+    {
+        Start();
+        _cluster.Crash(_follower);
+        Fill(300, 300);
+        _cluster.RunFor(TimeSpan.FromSeconds(8));
+        _cluster.Restart(_follower);
+        _cluster.RunUntil(() => _chunks == 20, "most chunks are sent");
+
+        _cluster.Crash(_follower, TestKit.Disk.CrashMode.ProcessOnly);
+        _cluster.Restart(_follower);
+        _cluster.RunUntilConverged(30);
+
+        _chunks.ShouldBeInRange(30, 45);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_damaged_index_is_found_and_replaced_on_an_idle_cluster(bool isLeader)
+    {
+        Start(log => log with { CheckInterval = TimeSpan.FromSeconds(2) });
+        var (node, digest) = (isLeader ? _leader : _follower, _leader.Digest);
+        for (var round = 0; round < 2; round++)
+        {
+            var path = node.Values.Store!.Files.GetPath(GetRuns(node).Files[^1].File.Number);
+            node.Disk.FlipBit(path, 100);
+            node.Values.RecordDamage(path);
+
+            _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex) is not null, "the node reports it");
+            _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex) is null, "it is repaired");
+            _cluster.RunFor(TimeSpan.FromSeconds(7));
+            _cluster.RunUntilValuesAreSound(1);
+        }
+
+        (node.Digest, node.CanVote).ShouldBe((digest, true));
+    }
+
+    [Fact]
+    public void Deleted_keys_and_their_values_leave_the_disk()
+    {
+        Start();
+        var before = GetFileBytes(_leader);
+        for (var i = 0; i < 300; i++)
+            if (i % 10 != 0)
+                _cluster.Delete(_leader, $"k{i}");
+        _cluster.RunFor(TimeSpan.FromSeconds(2));
+        _cluster.Compact(_leader, _leader.Revision);
+
+        _cluster.RunFor(TimeSpan.FromSeconds(15));
+
+        _cluster.Nodes.ShouldAllBe(node => GetFileBytes(node) < before / 6 && node.Content.Count == 30);
+    }
+
+    [Fact]
+    public void A_quota_counts_keys_in_files_and_overwriting_never_reaches_it()
+    {
+        Start(log => log with { QuotaBytes = 80_000 });
+        for (var round = 0; round < 3; round++) Fill(0, 300);
+
+        _leader.CompactedRevision.ShouldBeGreaterThan(300);
+    }
+
+    [Fact]
+    public void Writes_are_slowed_while_merging_is_behind()
+    {
+        Start(log => log with { MaintenanceRateBytes = 3000, IndexMemoryBytes = 1000 });
+        Fill(300, 500);
+
+        GetRuns(_leader).All.Length.ShouldBeInRange(IndexPace.MaxRuns / 2, IndexPace.MaxRuns + 6);
+    }
+
+    [Fact]
+    public void A_solo_node_and_a_restored_one_have_all_keys()
+    {
+        Start();
+        var (content, backup) = (_leader.Content, Array.Empty<byte>());
+        _leader.Actors!.Export(new(export => export.Read(0, backup = new byte[export.SizeBytes]), (_, why) => Assert.Fail(why)));
+        _cluster.RunUntil(() => backup.Length > 0, "the backup is saved");
+        _cluster.Crash(_leader);
+        _cluster.Crash(_follower);
+
+        SimulatedNode[] nodes = [_cluster.MakeSolo(_leader), _cluster.RestoreBackup(_follower, backup)];
+        foreach (var node in nodes.Where(node => !node.IsRunning)) _cluster.Restart(node);
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+
+        foreach (var node in nodes) node.Content.ShouldBe(content, ignoreOrder: true);
+    }
+
+    private static RunSet GetRuns(SimulatedNode node) => node.View.Index.Older;
+
+    private static long GetFileBytes(SimulatedNode node) => node.Disk.FilesUnder(node.ValueDirectory).Sum(file => file.Length);
+
+    private void Start(Func<StorageOptions, StorageOptions>? change = null)
+    {
+        var log = new StorageOptions { IndexMemoryBytes = 4000, IndexBlockBytes = 256, SegmentSizeBytes = 8000, ValueBatchBytes = 500 };
+        _cluster = new(3, seed: 5, node => node with
+        {
+            Snapshot = new() { TrailingEntries = 2, HeldEntries = 2, ChunkSizeBytes = 1024 }, Log = change?.Invoke(log) ?? log,
+        });
+        _leader = _cluster.RunUntilLeader();
+        _follower = _cluster.Nodes.First(node => node != _leader);
+        _cluster.RunFor(TimeSpan.FromSeconds(1));
+        Fill(0, 300);
+        _cluster.RunFor(TimeSpan.FromSeconds(8));
+        GetRuns(_follower).Files.ShouldNotBeEmpty();
+        _cluster.Delay(message =>
+        {
+            if (message.Kind == nameof(SnapshotChunk)) _chunks++;
+            return TimeSpan.Zero;
+        });
+    }
+
+    private void Fill(int first, int count)
+    {
+        foreach (var batch in Enumerable.Range(first, count).Chunk(5))
+        {
+            var puts = Array.ConvertAll(batch, i => _cluster.Put(_leader, $"k{i}", new('v', 100)));
+            _cluster.RunUntil(() => puts.All(put => put.IsEnded), "the puts have ended");
+            puts.Select(put => put.Message).ShouldAllBe(message => message == null);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.Tests.IndexFiles;
+
+/// <summary>Every kind of <see cref="IKeyRun"/> answers like a plain list of the changes.</summary>
+public sealed class KeyRunTests
+{
+    private const int Keys = 1200;
+
+    private readonly List<(string Key, long Revision, bool IsLive)> _changes = [];
+
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 0)]
+    [InlineData(true, 300)]
+    public void Runs_find_count_and_list_what_was_written(bool isInFiles, int prefixBytes)
+    {
+        var (index, random, rig, live) = (new KeyIndex(), new Random(3), IndexRig.Create(), new HashSet<int>());
+        for (var run = 0; run < 5; run++)
+        {
+            for (var i = 0; i < 1500; i++) Change(i % 5 == 0 ? 7 : random.Next(Keys), isDelete: random.Next(4) == 0);
+            foreach (var number in Enumerable.Range(random.Next(Keys), 400)) Change(number, isDelete: true);
+            Compare();
+            index.Seal();
+            if (!isInFiles) continue;
+            using var merge = new RunMerge(rig.Values, new(index.Older.All[..(run == 2 ? 2 : 1)]), CompactedRevision.None);
+            merge.Advance(long.MaxValue);
+            index.Replace(merge.Inputs, merge.Result!);
+        }
+
+        Compare();
+
+        // Some keys are prefixes of others, and some end with the highest byte.
+        byte[] Key(int number) => [.. new byte[prefixBytes], (byte)(255 - (Keys / 40) + (number / 40)), .. Tail(number % 40)];
+
+        static byte[] Tail(int number) => number == 0 ? [] : [(byte)(216 + number)];
+
+        void Change(int number, bool isDelete)
+        {
+            if (!isDelete) live.Add(number);
+            else if (!live.Remove(number)) return;
+            var revision = index.History.Revision + 1;
+            if (isDelete) index.Delete(Key(number), revision);
+            else index.Put(Key(number), new byte[number % 9], revision);
+            index.History.Close();
+            _changes.Add((Convert.ToHexString(Key(number)), revision, !isDelete));
+        }
+
+        void Compare()
+        {
+            var root = index.Freeze();
+            root.Versions().Select(Describe)
+                .SequenceEqual(_changes.OrderBy(change => change.Key, StringComparer.Ordinal).ThenBy(change => -change.Revision))
+                .ShouldBeTrue();
+            root.Older.Changes(700).Select(change => (Convert.ToHexString(change.Key), change.Revision))
+                .SequenceEqual(_changes.Where(change => change.Revision >= 700 && change.Revision <= root.History.Start)
+                    .Select(change => (change.Key, change.Revision)))
+                .ShouldBeTrue();
+            foreach (var revision in (long[])[KeyIndexRoot.Newest, root.Revision - 30, 1 + random.NextInt64(root.Revision)])
+            {
+                CompareRange(root, [0], [0], revision);
+                CompareRange(root, Key(random.Next(Keys / 2)), Key(random.Next(Keys)), revision);
+            }
+        }
+    }
+
+    private static (string, long, bool) Describe(KeyVersion version) =>
+        (Convert.ToHexString(version.Key), version.ModRevision, version.IsLive);
+
+    private void CompareRange(KeyIndexRoot root, byte[] start, byte[] end, long revision)
+    {
+        var interval = StateMachine.Keys.Interval(start, end);
+        var newest = _changes.Where(change => change.Revision <= revision).GroupBy(change => change.Key, (_, changes) => changes.Last())
+            .Where(change => interval.Contains(Convert.FromHexString(change.Key))).OrderBy(change => change.Key, StringComparer.Ordinal)
+            .ToList();
+        List<(string, long, bool)> scanned = [];
+        foreach (var slot in root.Scan(interval, revision)) scanned.Add(Describe(slot.Newest));
+        scanned.SequenceEqual(newest.Where(change => change.IsLive)).ShouldBeTrue();
+        if (revision == KeyIndexRoot.Newest) root.Count(interval).ShouldBe(scanned.Count);
+        else if (root.Revision - revision <= root.Count(interval)) root.TryCount(interval, revision).ShouldBe(scanned.Count);
+        newest.Count(change =>
+            root.TryFind(Convert.FromHexString(change.Key), revision, out var found) ? Describe(found.Newest) != change : change.IsLive)
+            .ShouldBe(0);
+    }
+}
