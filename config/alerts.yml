@@ -111,7 +111,7 @@ groups:
           description: Overwrite or delete their keys, or restore a backup. Run aq doctor, and look for the keys in the log of the member.
 
       - alert: ActorQuorumCannotCatchUp
-        expr: actorquorum_problem{kind="cannot-catch-up"} == 1
+        expr: actorquorum_problem{kind=~"cannot-catch-up|damaged-index"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -28,7 +28,7 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
             with { Snapshots = true, Faults = ["Crash"] },
         Bug("keys not deleted when their lease expires",
             new Edit(Store,
-                "Delete(expired.SelectMany(lease => lease.Keys), keys, default, remaining)",
+                "DeleteLeases(expired)",
                 "Delete([], 0, default, remaining)")),
     ];
 

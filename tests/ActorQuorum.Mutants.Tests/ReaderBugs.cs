@@ -22,9 +22,10 @@ public sealed class ReaderBugs(ITestOutputHelper output) : KnownBugs(output)
                 "disk.Snapshots.Open(snapshot), context.Now); disk.Snapshots.Release(snapshot);"))
             with { Faults = ["Crash", "Partition"], Options = [] },
         Bug("number of a deleted value file used again while an old view refers to it",
-            new Edit(Values, "checked(++_lastNumber)", "Enumerable.Range(1, ++_lastNumber).First(free => !_files.ContainsKey(free))")),
+            new Edit(Values, "checked((int)(uint)Interlocked.Increment(ref _lastNumber))",
+                "Enumerable.Range(1, ++_lastNumber).First(free => !_files.ContainsKey(free))")),
         Bug("freed value reported as damaged to a slow reader",
-            new Edit(Values, "out var file)) return ValueProblem.Gone;", "out var file)) return ValueProblem.Damaged;")),
+            new Edit(Values, "into) : ValueProblem.Gone;", "into) : ValueProblem.Damaged;")),
         Bug("old view reads a revision that was compacted meanwhile",
             new Edit(View, "if (readRevision < compacted.Value ||", "if (readRevision < Compacted ||"),
             new Edit(View, "return readRevision < compacted.Value ?", "return readRevision < Compacted ?")),

@@ -16,10 +16,10 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<(Mutant Bug, string Rule)> All =
     [
         Bug("unneeded snapshot installed", "OnlyNeededSnapshotsAreInstalled", ["StraySnapshot"],
-            new Edit(Snapshots, "return; if (_log.Matches(metadata.Index, metadata.Term)", "return; if (metadata.Index < 0")),
+            new Edit(Snapshots, "AppliedIndex; if (_log.Matches(metadata.Index, metadata.Term)", "AppliedIndex; if (metadata.Index < 0")),
         Bug("snapshot installed over matching entries that are not committed yet", "OnlyNeededSnapshotsAreInstalled", ["StraySnapshot"],
             new Edit(Snapshots,
-                "return; if (_log.Matches(metadata.Index, metadata.Term)", "return; if (metadata.Index <= _applyingIndex")),
+                "AppliedIndex; if (_log.Matches(metadata.Index, metadata.Term)", "AppliedIndex; if (metadata.Index <= _applyingIndex")),
         Bug("disk acknowledgement outlives a snapshot", "DurableIndexIsOnDisk", ["StraySnapshot"],
             new Edit(Log, "Generation++; DurableIndex = index;", "DurableIndex = index;")),
         Bug("disk acknowledgement outlives a truncation", "DurableIndexIsOnDisk", ["StraySnapshot"],

@@ -16,9 +16,9 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("value file deleted while a snapshot refers to it", ["Crash", "InterruptedReclaim"],
             new Edit("src/ActorQuorum/Actors/Values/ValueReclaimer.cs", "!disk.Snapshots.RefersTo(file.Number)", "true")),
         Bug("checksum of a value not verified", ["DamageValues"],
-            new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& Crc32C.Append(0, into) == crc ?", "?")),
+            new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& (crc is null || Crc32C.Append(0, into) == crc) ?", "?")),
         Bug("old versions skipped when space is reclaimed", ["Crash"],
-            new Edit(State + "Index/ValueScan.cs", "version = version.Older", "version = null")),
+            new Edit(State + "Index/ValueScan.cs", "index.Versions(NextKey)", "index.Versions(NextKey).DistinctBy(next => next.Key)")),
         Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
             new Edit(
                 "src/ActorQuorum/Durability/Values/ValueCopier.cs", "_file.EndWriting();",

@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Store = "src/ActorQuorum/StateMachine/KeyValueStore.cs";
-    private const string Restore = "src/ActorQuorum/StateMachine/KeyValueRestore.cs";
+    private const string Restore = "src/ActorQuorum/StateMachine/Index/KeyIndexBuilder.cs";
     private const string Hub = "src/ActorQuorum/StateMachine/Watches/WatchHub.cs";
     private const string Watch = "src/ActorQuorum/StateMachine/Watches/Watch.cs";
 
@@ -20,7 +20,7 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Watch, "from > 0 ? from :", "from > 0 ? Math.Min(from, hub.Source.History.Revision + 1) :")),
         Bug("watches not notified of an installed snapshot", new Edit(Store, "ShowWatches();", "")),
         Bug("snapshot loses the change at the compacted revision",
-            new Edit(Restore, "if (revision >= _compacted &&", "if (revision > _compacted &&")),
+            new Edit(Restore, "ModRevision >= compacted", "ModRevision > compacted")),
         Bug("watch silently skips compacted revisions",
             new Edit(Watch, "if (history.Oldest > start)", "if (history.Oldest > long.MaxValue - 1)"))
     ];

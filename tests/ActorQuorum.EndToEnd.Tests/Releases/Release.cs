@@ -13,7 +13,10 @@ internal sealed record Release(string Commit, string Command, int Level)
 {
     /// <summary>The releases that are tested, oldest first. Each adds a build and a rolling upgrade to the long tests.</summary>
     public static readonly IReadOnlyList<Release> All =
-        [new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5)];
+    [
+        new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5),
+        new("6db67c99", "aq", 6),
+    ];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();

@@ -79,7 +79,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
             await WaitForCurrentLevelAsync();
             await WaitForWritesAsync();
 
-            // From this level on, a snapshot refers to the value files.
+            // From this level on, a snapshot can have a newer format.
             await ReplaceAsync(n2, ThisBuild);
         }
         finally

@@ -10,6 +10,7 @@ public sealed class ProblemTests
     [Theory]
     [InlineData(nameof(ProblemKind.LostValues), "lost-values", "LOST_VALUES", 200)]
     [InlineData(nameof(ProblemKind.CannotCatchUp), "cannot-catch-up", "CANNOT_CATCH_UP", 503)]
+    [InlineData(nameof(ProblemKind.DamagedIndex), "damaged-index", "DAMAGED_INDEX", 503)]
     [InlineData(nameof(ProblemKind.DiskNearlyFull), "disk-nearly-full", null, 200)]
     public async Task A_problem_is_shown_everywhere_but_fails_only_the_probes_that_it_should(
         string problem, string kind, string? reason, int readiness)

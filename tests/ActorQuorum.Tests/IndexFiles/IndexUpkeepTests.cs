@@ -16,7 +16,7 @@ public sealed class IndexUpkeepTests
     private int _chunks;
 
     [Theory]
-    [InlineData(false, 1, 12)]
+    [InlineData(false, 1, 18)]
     [InlineData(true, 30, 60)]
     public void A_member_gets_only_the_changes_that_it_lacks_unless_they_are_compacted(bool compacts, int minChunks, int maxChunks)
     {
@@ -144,7 +144,8 @@ public sealed class IndexUpkeepTests
         GetRuns(_follower).Files.ShouldNotBeEmpty();
         _cluster.Delay(message =>
         {
-            if (message.Kind == nameof(SnapshotChunk)) _chunks++;
+            // Each chunk gets one answer, and so does each offer.
+            if (message.Kind == nameof(SnapshotProgress)) _chunks++;
             return TimeSpan.Zero;
         });
     }

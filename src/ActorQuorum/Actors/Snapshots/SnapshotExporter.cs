@@ -122,7 +122,8 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
         }
         else
         {
-            if (damage is not null) request.Failed(QuorumError.Refused, $"{damage.Message} Save the snapshot from another member");
+            if (damage is not null)
+                request.Failed(QuorumError.TimedOut, $"the key index of {node.Name} is damaged; save the snapshot from another member");
             file.Dispose();
             disk.Snapshots.Release(snapshot);
             disk.CleanUp();

@@ -140,7 +140,7 @@ internal sealed class IndexReclaimer(
         if (!hasGained) return;
         _mergedOldest = round.Oldest;
         node.StorageLogger.LogInformation(
-            "{Node} has merged its index files from {Before} to {After} bytes, and copied {Moved} bytes of values, to free space.",
+            "{Node} has merged its index files from {Before} to {After} bytes, and copied {Moved} bytes of values.",
             node.Name, merge!.Inputs.FileBytes, merge.Result!.Summary.SizeBytes, merge.MovedBytes);
     }
 

@@ -119,7 +119,8 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.store.size", "By", "Size of the whole store: its keys, history and values.", () => View.State.StoreBytes);
         Gauge(
             "actorquorum.store.capacity", "By",
-            "The store.size at which the first quota is reached, if the mix of keys and values stays. It ignores the free disk space.",
+            "The store.size at which the first quota is reached, if the mix of keys and values stays. With index files and the "
+            + "default storage.quota, disk.limit counts instead of that quota.",
             () => GetCapacity(View.State));
         Gauge(
             "actorquorum.disk.quota", "By", "storage.disk-quota: the store.size at which puts are refused, or 0 if the disk is the limit.",
@@ -182,9 +183,10 @@ internal sealed class RaftInstruments : IDisposable
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a leader's heartbeat to the answer. Tags: peer.");
     }
 
-    private static long GetCapacity(PublishedState state) => Math.Min(
+    private long GetCapacity(PublishedState state) => Math.Min(
         state.DiskQuotaBytes,
-        !state.CountsAllKeys ? long.MaxValue
+        !state.CountsAllKeys && _actors().Replica.Disk is { } disk
+            ? (long)((state.StoreBytes + 1.0) / (state.FootprintBytes + 1) * disk.ClusterLimitBytes)
         : state.SizeBytes == 0 ? state.QuotaBytes
         : (long)((double)state.StoreBytes / state.SizeBytes * state.QuotaBytes));
 

@@ -184,7 +184,7 @@ public sealed class JointConsensusTests
         Heartbeats(node, 2, 3);
         node.Change(7, Learn(4));
         Commit(node, 2);
-        Commit(node, 4);
+        node.Receive(node.Peer(4).Introduces(FoundingPhase.Gathering));
         node.Change(8, Learn(5));
         node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotReady);
     }
