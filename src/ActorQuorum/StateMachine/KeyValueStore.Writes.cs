@@ -53,7 +53,9 @@ internal sealed partial class KeyValueStore
     }
 
     private CommandResult Put(ReadOnlyMemory<byte> request) =>
-        PutFields.Read(request, out var fields) is { } refusal ? refusal.At(_revision) : Complete(Prepared.Apply(_index, fields));
+        PutFields.Read(request, out var fields) is { } refusal
+            ? refusal.At(_revision)
+            : Complete(Prepared.Apply(_index, fields, isFinal: true));
 
     private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
     {

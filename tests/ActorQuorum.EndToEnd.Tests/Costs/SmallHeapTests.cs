@@ -22,7 +22,8 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
     private readonly ConcurrentDictionary<string, int> _outcomes = [];
     private long _revision;
 
-    private RealCluster Cluster { get; } = new(2, RealCluster.SteadyLeader + "actorquorum.limits.request-timeout = 20s");
+    private RealCluster Cluster { get; } =
+        new(2, RealCluster.SteadyLeader + "actorquorum { limits.request-timeout = 20s, storage.quota = 38MiB }");
 
     public Task InitializeAsync()
     {

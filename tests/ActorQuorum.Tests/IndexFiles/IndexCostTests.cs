@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.TestKit.Cluster;
@@ -57,6 +58,19 @@ public sealed class IndexCostTests
             for (var i = 0; i < 1000; i++) _rig.Get(ValueRig.Key(i) + suffix);
             return _rig.Files.ReadSizes.Count;
         }
+    }
+
+    [Fact]
+    public void A_put_to_a_recent_key_copies_no_nodes_and_changes_no_view()
+    {
+        _rig.Put("a", "old");
+        var (view, digest) = (_rig.Store.View, _rig.Digest);
+
+        _rig.Put("a", "new");
+
+        _rig.Store.View.Index.Node.ShouldBeSameAs(view.Index.Node);
+        (StoredText.ReadValue(view.Query(StoredText.Get("a"))), _rig.Get("a")).ShouldBe(("old", "new"));
+        ContentDigest.Compute(view).ShouldBe(digest);
     }
 
     [Fact]

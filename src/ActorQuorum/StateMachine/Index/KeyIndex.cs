@@ -68,7 +68,7 @@ internal sealed class KeyIndex
     public KeyIndexRoot Freeze()
     {
         _edition++;
-        return Current;
+        return Current with { HidesLaterPuts = HasFiles };
     }
 
     /// <summary>
@@ -100,10 +100,10 @@ internal sealed class KeyIndex
         Unwritten.AddRange(fork.Unwritten);
     }
 
-    /// <summary>Adds a version of a key.</summary>
+    /// <summary>Adds a version of a key. A final one is never reverted, and not in a fork.</summary>
     /// <returns>The previous version, or null if there is none.</returns>
-    public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0) =>
-        Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease });
+    public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
+        Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
     /// <summary>Adds a version of a live key that shares the value of its predecessor.</summary>
     public void KeepValue(KeyVersion current, long revision, long lease) => Apply(Sizes.BelongsOnDisk(current)

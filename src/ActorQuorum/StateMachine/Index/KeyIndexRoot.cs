@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.History;
 
@@ -36,13 +37,22 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>Whether reads can need index files.</summary>
     public bool HasFiles => !Older.IsEmpty;
 
+    /// <summary>Whether later puts can appear in the tree.</summary>
+    public bool HidesLaterPuts { get; init; }
+
     private RunSet Runs => Older.WithNewest(new MemoryRun(this));
 
-    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(Node.Find(key) ?? Older.FindLive(key), out found);
+    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(See(Node.Find(key)) ?? Older.FindLive(key), out found);
+
+    /// <summary>Returns the version of a key in the tree that this root has. See <see cref="TreeEdit.IsInPlace"/>.</summary>
+    [return: NotNullIfNotNull(nameof(newest))]
+    public KeyVersion? See(KeyVersion? newest) => HidesLaterPuts ? newest?.At(Revision) : newest;
 
     /// <summary>Finds a key as it was at <paramref name="revision"/>. Returns false if it did not exist then.</summary>
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) =>
-        revision == Newest ? TryFind(key, out found) : IsFound(Node.Find(key)?.At(revision) ?? Older.Find(key, revision), out found);
+        revision == Newest
+            ? TryFind(key, out found)
+            : IsFound(See(Node.Find(key))?.At(revision) ?? Older.Find(key, revision), out found);
 
     /// <summary>Counts the live keys in <paramref name="interval"/> without visiting them.</summary>
     public int Count(KeyInterval interval)

@@ -18,17 +18,17 @@ internal sealed class MemoryRun(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pe
 
     public StoredBytes Bytes => _root.TreeBytes;
 
-    public KeyVersion? FindHead(ReadOnlySpan<byte> key) => _root.Node.Find(key) is { } newest && IsHead(newest) ? newest : null;
+    public KeyVersion? FindHead(ReadOnlySpan<byte> key) => Find(key, KeyIndexRoot.Newest) is { } newest && IsHead(newest) ? newest : null;
 
-    public KeyVersion? Find(ReadOnlySpan<byte> key, long revision) => _root.Node.Find(key)?.At(revision);
+    public KeyVersion? Find(ReadOnlySpan<byte> key, long revision) => _root.See(_root.Node.Find(key))?.At(revision);
 
     public int CountBelow(ReadOnlySpan<byte> key) => _root.Node.CountBelow(key);
 
-    public IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from) => _root.Node.List(from, onlyHeads: true);
+    public IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from) => List(from, onlyHeads: true);
 
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from, long revision)
     {
-        foreach (var newest in _root.Node.List(from, onlyHeads: false))
+        foreach (var newest in List(from, onlyHeads: false))
         {
             var first = newest.ModRevision > revision && from.Span.SequenceEqual(newest.Key) ? newest.At(revision) : newest;
             for (var version = first; version is not null; version = version.Older) yield return version;
@@ -49,6 +49,9 @@ internal sealed class MemoryRun(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pe
     public IEnumerable<LeaseKey> LeaseKeys(long lease, byte[] from) => _root.Leases.ListRecent(lease, from);
 
     private static bool IsHead(KeyVersion newest) => newest.IsLive || newest.CoversLive;
+
+    private IEnumerable<KeyVersion> List(ReadOnlyMemory<byte> from, bool onlyHeads) =>
+        _root.Node.List(from, onlyHeads).Select(newest => _root.See(newest));
 
     /// <summary>The history has only a key's last version of each revision, so that one stands for the others.</summary>
     private KeyChange ToChange(KeyVersion last)

@@ -21,6 +21,12 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
 
     public bool KeepsValue { get; init; }
 
+    /// <summary>
+    /// Whether a put may change a live key in a frozen leaf, which saves copying its path. No count changes, and frozen roots skip the
+    /// version by its revision. It cannot be undone, and no compaction may cut the key's list.
+    /// </summary>
+    public bool IsInPlace { get; init; }
+
     /// <summary>The version before the new one. A caller that knows it saves the search in the older runs.</summary>
     public KeyVersion? Previous { get; set; }
 
@@ -31,12 +37,24 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     /// <summary>Returns the new root.</summary>
     public IndexNode ApplyTo(IndexNode root)
     {
+        if (IsInPlace && TryOverwrite(root)) return root;
         root = Write(root, isRightmost: true);
         if (_right is not { } right) return root;
         var top = new IndexBranch(edition);
         top.Insert(0, new IndexChild([], root, root.Counts));
         top.Insert(1, right);
         return top;
+    }
+
+    private bool TryOverwrite(IndexNode node)
+    {
+        while (node is IndexBranch branch) node = branch.Children[branch.Search(_key)].Node;
+        var leaf = (IndexLeaf)node;
+        if (leaf.Search(_key) is not (>= 0 and var at) || leaf.Slots[at].Newest is not { IsLive: true } current) return false;
+        var added = CreateVersion(current.Key, current);
+        Volatile.WriteBarrier();
+        leaf.Slots[at].Newest = added;
+        return true;
     }
 
     private IndexNode Write(IndexNode node, bool isRightmost) =>

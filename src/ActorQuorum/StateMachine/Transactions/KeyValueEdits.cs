@@ -15,7 +15,7 @@ internal static class KeyValueEdits
     /// <summary>
     /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
     /// </summary>
-    public static EncodedAnswer? Put(KeyIndex index, in PutFields fields, long revision, MemoryBudget? memory)
+    public static EncodedAnswer? Put(KeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
     {
         IndexSlot previous = default;
         var exists = (fields.NeedsPrevious || fields.WantsPrevious) && index.Current.TryFind(fields.Key.Span, out previous);
@@ -25,7 +25,7 @@ internal static class KeyValueEdits
         var answer = fields.WantsPrevious && exists ? KeyValueAnswer.Put(previous, memory) : default;
         var lease = fields.IgnoresLease ? previous.Newest.Lease : fields.Lease;
         if (fields.IgnoresValue) index.KeepValue(previous.Newest, revision, lease);
-        else index.Put(fields.Key.Span, fields.Value, revision, lease);
+        else index.Put(fields.Key.Span, fields.Value, revision, lease, isFinal);
         return answer;
     }
 

@@ -24,9 +24,9 @@ internal readonly record struct PreparedWrite(long Revision, long Compacted, Rev
             : new(Refusal.AnswerTooLarge);
     }
 
-    public WriteOutcome Apply(KeyIndex index, in PutFields put) =>
+    public WriteOutcome Apply(KeyIndex index, in PutFields put, bool isFinal = false) =>
         put.Lease != 0 && index.Leases.Find(put.Lease) is null ? new(Refusal.NoSuchLease)
-        : KeyValueEdits.Put(index, put, Revision + 1, Memory) is { } answer ? new(null, answer, HasChanged: true)
+        : KeyValueEdits.Put(index, put, Revision + 1, Memory, isFinal) is { } answer ? new(null, answer, HasChanged: true)
         : new(Refusal.NoSuchKey);
 
     public WriteOutcome Apply(KeyIndex index, TxnFields txn)
