@@ -80,7 +80,7 @@ internal sealed class KeyValueCapture(
 /// <summary>Writes the head of a state, and each key with its versions, newest first. Compacted versions are omitted.</summary>
 internal sealed class KeyCapture(StateHead head, IEnumerable<KeyVersion> versions) : IStateCapture
 {
-    /// <summary>What an omitted version counts toward the budget of a step.</summary>
+    /// <summary>The cost of an omitted version, for the budget of a step.</summary>
     private const int OmittedBytes = 16;
 
     private readonly IEnumerator<KeyVersion> _versions = versions.GetEnumerator();

@@ -28,7 +28,7 @@ internal sealed partial class KeyValueStore
     /// <summary>Whether an operator has set the quota. Keys in index files then count, so that it depends only on the content.</summary>
     public bool IsQuotaFixed { get; init; } = true;
 
-    /// <summary>What counts toward <see cref="QuotaBytes"/>.</summary>
+    /// <summary>The size that counts toward <see cref="QuotaBytes"/>.</summary>
     public long SizeBytes =>
         _index.Sizes.TotalBytes - UncountedBytes + ((long)_index.Leases.Count * LeaseBytes) + _auth.SizeBytes + _writes.Keys.SizeBytes;
 

@@ -4,7 +4,7 @@ namespace ActorQuorum.StateMachine;
 /// <param name="AppliedIndex">The last applied entry.</param>
 /// <param name="AppliedTerm">Its term. Zero if no entry was applied or installed since the node started.</param>
 /// <param name="View">The keys, leases, users and alarms.</param>
-/// <param name="SizeBytes">What counts toward the quota, including old versions.</param>
+/// <param name="SizeBytes">The size that counts toward the quota, including old versions.</param>
 /// <param name="QuotaBytes">The size at which the leader starts to refuse commands that need memory.</param>
 /// <param name="SurplusRevision">The revision to compact in order to stay within the quota. Zero if that is not needed or useless.</param>
 /// <param name="IsFreeing">Whether compacted versions are still in memory.</param>

@@ -11,7 +11,7 @@ using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.IndexFiles;
 
-/// <summary>What requests read from index files, and what they keep in memory. Nothing is cached.</summary>
+/// <summary>The reads and the memory of requests on index files. Nothing is cached.</summary>
 public sealed class IndexCostTests
 {
     private const int Keys = 8000;

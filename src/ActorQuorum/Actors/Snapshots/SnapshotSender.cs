@@ -367,7 +367,7 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
 
     public long SizeBytes { get; set; }
 
-    /// <summary>Whether the follower has yet to say what it has.</summary>
+    /// <summary>Whether the follower has not named its snapshot yet.</summary>
     public bool AwaitsBase { get; set; }
 
     public TimeSpan NextQuestion { get; set; }

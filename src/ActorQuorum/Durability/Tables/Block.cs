@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 
 namespace ActorQuorum.Durability.Tables;
 
-/// <summary>Where a block is in its file. Whoever points to a block knows its checksum, so a misplaced block counts as damaged.</summary>
+/// <summary>The place of a block. Its parent has its checksum, so a misplaced block counts as damaged.</summary>
 internal readonly record struct BlockAddress(long Offset, int Length, uint Crc)
 {
     public static BlockAddress Read(ref RowReader row) => new(row.Number(), (int)row.Number(), row.Checksum());

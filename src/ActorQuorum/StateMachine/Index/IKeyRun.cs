@@ -53,7 +53,7 @@ internal interface IKeyRun
 /// <param name="Revision">The revision. A transaction can change a key more than once.</param>
 /// <param name="Key">The key.</param>
 /// <param name="NetKeys">1 if the change creates the key, and -1 if it deletes it.</param>
-/// <param name="History">What compacting the change frees.</param>
+/// <param name="History">The size that compacting the change frees.</param>
 internal readonly record struct KeyChange(long Revision, byte[] Key, int NetKeys, StoredBytes History)
 {
     public int CompareTo(KeyChange other) =>

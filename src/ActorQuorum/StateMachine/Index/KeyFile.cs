@@ -7,7 +7,7 @@ using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
 
-/// <summary>What a snapshot records about an index file. The file itself has only blocks.</summary>
+/// <summary>A snapshot's description of an index file. The file itself has only blocks.</summary>
 internal sealed class KeyFileSummary
 {
     /// <summary>The bounds are cut to this length.</summary>

@@ -28,7 +28,7 @@ internal abstract class IndexNode(long edition)
 /// <param name="Covering">The number of keys that are live in older runs.</param>
 internal readonly record struct KeyCounts(int Live, int Covering)
 {
-    /// <summary>What the keys add to the count of the older runs.</summary>
+    /// <summary>The number that the keys add to the count of the older runs.</summary>
     public int Net => Live - Covering;
 
     public static KeyCounts operator +(KeyCounts left, KeyCounts right) => new(left.Live + right.Live, left.Covering + right.Covering);

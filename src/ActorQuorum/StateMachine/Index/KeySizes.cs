@@ -82,7 +82,7 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
         VersionBytes + (BelongsOnDisk(length) ? 0 : ArrayBytes + length) + (hasLease ? LeasedKeyBytes : 0);
 }
 
-/// <param name="Keys">What keys and versions take in memory, or would take there.</param>
+/// <param name="Keys">The size of keys and versions, as if they were in memory.</param>
 /// <param name="Values">The size of their values on the disk.</param>
 internal readonly record struct StoredBytes(long Keys, long Values)
 {
