@@ -68,7 +68,9 @@ internal sealed class KeyIndex
     public KeyIndexRoot Freeze()
     {
         _edition++;
-        return Current with { HidesLaterPuts = HasFiles };
+
+        // A fork has no final puts, and its history does not know the revision.
+        return Current with { HidesLaterPuts = HasFiles && _parent.Node is null };
     }
 
     /// <summary>
