@@ -4,7 +4,7 @@ namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
 /// The key index: a copy-on-write B+tree with the recent changes, on top of immutable <see cref="IKeyRun"/>s with the older ones. A small
-/// index has only the tree. Frozen roots never change, and each node is copied at most once between two freezes. Only one thread may edit
+/// index has only the tree. A frozen root keeps its view, and a node is copied at most once between two freezes. Only one thread may edit
 /// the index. An edit that cannot read an index file throws, and changes nothing.
 /// </summary>
 internal sealed class KeyIndex
@@ -37,7 +37,7 @@ internal sealed class KeyIndex
     /// <summary>The changes in the tree.</summary>
     public KeyHistory History { get; private set; } = new();
 
-    /// <summary>The runs below the tree. Once there is one, there is always one.</summary>
+    /// <summary>The runs below the tree. After the first run is added, the set is never empty.</summary>
     public RunSet Older { get; private set; } = RunSet.Empty;
 
     public bool HasFiles => !Older.IsEmpty;
@@ -102,7 +102,7 @@ internal sealed class KeyIndex
         Unwritten.AddRange(fork.Unwritten);
     }
 
-    /// <summary>Adds a version of a key. A final one is never reverted, and not in a fork.</summary>
+    /// <summary>Adds a version of a key. Mark it as final only outside a fork, and only if it will not be reverted.</summary>
     /// <returns>The previous version, or null if there is none.</returns>
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
         Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
