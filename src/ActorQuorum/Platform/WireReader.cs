@@ -14,6 +14,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     private readonly ReadOnlySpan<byte> _bytes = bytes;
     private int _position;
 
+    public readonly int Position => _position;
+
     /// <summary>The number and wire type of the current field.</summary>
     public uint Tag { get; private set; }
 

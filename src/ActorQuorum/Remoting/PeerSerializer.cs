@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 using Akka.Serialization;
 
@@ -10,28 +11,29 @@ namespace ActorQuorum.Remoting.Messages;
 /// </summary>
 internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    public const int Id = 7101;
-
-    private InboundPeers? _inbound;
+    public const int Id = PeerProtocol.SerializerId;
 
     public override int Identifier => Id;
+
+    // Resolved lazily, because Akka creates serializers before extensions are available.
+    private InboundPeers Inbound => field ??= InboundPeers.Get(system);
+
+    private MessageTickets Tickets => field ??= MessageTickets.Get(system);
 
     public override string Manifest(object o) => MessageEncoding.GetManifest(((PeerEnvelope)o).Message);
 
     public override byte[] ToBinary(object obj)
     {
         var envelope = (PeerEnvelope)obj;
-        var bytes = MessageEncoding.Encode(envelope.Header.Span, envelope.Message);
-        envelope.Traffic?.RecordSent(bytes.Length);
-        MemoryBudget.RecordMessage(bytes.Length);
-        return bytes;
+        var message = MessageEncoding.Measure(envelope.Header, envelope.Message);
+        envelope.Traffic?.RecordSent(message.SizeBytes);
+        MemoryBudget.RecordMessage(message.SizeBytes);
+        return Tickets.Serialize(message);
     }
 
     public override object FromBinary(byte[] bytes, string manifest)
     {
-        // Resolved lazily, because Akka creates serializers before extensions are available.
-        _inbound ??= InboundPeers.Get(system);
         MemoryBudget.RecordMessage(bytes.Length);
-        return _inbound.Receive(manifest, bytes);
+        return Inbound.Receive(manifest, Tickets.Redeem(bytes));
     }
 }

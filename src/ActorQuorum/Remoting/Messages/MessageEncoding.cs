@@ -85,22 +85,12 @@ internal static partial class MessageEncoding
         return stream.ToArray();
     }
 
-    public static byte[] Encode(ReadOnlySpan<byte> header, PeerMessage message)
+    public static byte[] Encode(byte[] header, PeerMessage message) => Measure(header, message).ToArray();
+
+    public static SizedMessage Measure(ReadOnlyMemory<byte> header, PeerMessage message)
     {
         var generated = ToWire(message);
-        var bytes = new byte[header.Length + GetDirectSize(message) + (generated?.CalculateSize() ?? 0)];
-        var writer = new WireWriter(bytes);
-        writer.Raw(header);
-        if (message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append);
-        if (message is Forward single) BatchEncoding.Write(ref writer, single);
-        foreach (var forward in (message as RequestBatch)?.Forwards ?? [])
-        {
-            writer.Length(1, BatchEncoding.GetSize(forward));
-            BatchEncoding.Write(ref writer, forward);
-        }
-
-        generated?.WriteTo(bytes.AsSpan(writer.Position));
-        return bytes;
+        return new(header, message, generated, checked((int)(header.Length + GetDirectSize(message) + (generated?.CalculateSize() ?? 0))));
     }
 
     /// <summary>Returns whether the encoded message, excluding its header, is within the size limit.</summary>

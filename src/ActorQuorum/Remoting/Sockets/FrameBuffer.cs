@@ -2,7 +2,6 @@ using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Platform;
-using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Sockets;
 
@@ -32,7 +31,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         return _end - _start - PrefixBytes >= length;
     }
 
-    /// <summary>Takes the complete frames that have arrived.</summary>
+    /// <summary>Takes the complete frames that have arrived. They are valid until the next read.</summary>
     /// <param name="limitBytes">The maximum size of a payload.</param>
     /// <returns>The frames with their lengths, for <see cref="Split"/>; empty if none is complete.</returns>
     /// <exception cref="FrameSizeException">A frame exceeds the limit. No memory was allocated for it.</exception>
@@ -47,19 +46,16 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
             complete += PrefixBytes + (int)length;
         }
 
-        if (complete == _start) return default;
-
-        // Copy the frames in a single allocation, because the actors hold on to the payloads while the buffer is reused.
-        var frames = _buffer.AsSpan(_start, complete - _start).ToArray();
+        var frames = _buffer.AsMemory(_start, complete - _start);
         _start = complete;
         return frames;
     }
 
     /// <summary>Removes and returns the first payload of the frames from <see cref="TakeComplete"/>.</summary>
-    public static ByteString Split(ref ReadOnlyMemory<byte> frames)
+    public static ReadOnlyMemory<byte> Split(ref ReadOnlyMemory<byte> frames)
     {
         var length = (int)BinaryPrimitives.ReadUInt32LittleEndian(frames.Span);
-        var payload = UnsafeByteOperations.UnsafeWrap(frames.Slice(PrefixBytes, length));
+        var payload = frames.Slice(PrefixBytes, length);
         frames = frames[(PrefixBytes + length)..];
         return payload;
     }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>The outgoing connection to another member.</summary>
-internal sealed record PeerConnection(MemberId Id, bool IsConnected)
+internal readonly record struct PeerConnection(MemberId Id, bool IsConnected)
 {
     /// <summary>Only an inspection measures the queue.</summary>
     public PeerQueue Queue { get; init; }

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Sockets;
 
@@ -20,12 +19,12 @@ internal sealed class SendBuffer
 
     public ReadOnlyMemory<byte> GetSlice(int number) => _slices[number].AsMemory(0, Math.Min(SliceBytes, Count - (number * SliceBytes)));
 
-    public void Append(ByteString payload)
+    public void AppendFrame(ReadOnlySpan<byte> payload)
     {
         Span<byte> prefix = stackalloc byte[FrameBuffer.PrefixBytes];
         BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)payload.Length);
         Append(prefix);
-        Append(payload.Span);
+        Append(payload);
         Frames++;
     }
 

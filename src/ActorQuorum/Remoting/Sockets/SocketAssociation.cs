@@ -67,10 +67,14 @@ internal sealed class SocketAssociation : AssociationHandle
     {
         lock (_gate)
         {
-            if (_isClosing || _isClosed) return false;
-            if ((long)_waiting.Count + payload.Length <= _transport.Options.SendQueueBytes)
+            if (_isClosing || _isClosed)
             {
-                _waiting.Append(payload);
+                MessageTickets.TakeOutgoing();
+                return false;
+            }
+
+            if (MessageTickets.TryAppend(payload, _waiting, _transport.Options.SendQueueBytes - _waiting.Count))
+            {
                 if (_isFlushScheduled) return true;
                 _isFlushScheduled = true;
                 ScheduleFlush();
@@ -221,12 +225,12 @@ internal sealed class SocketAssociation : AssociationHandle
         }
     }
 
-    private static void Deliver(ReadOnlyMemory<byte> frames, IHandleEventListener reader)
+    private void Deliver(ReadOnlyMemory<byte> frames, IHandleEventListener reader)
     {
         EventLoop.Lend();
         try
         {
-            while (frames.Length > 0) reader.Notify(new InboundPayload(FrameBuffer.Split(ref frames)));
+            while (frames.Length > 0) reader.Notify(new InboundPayload(_transport.Tickets.CopyIncoming(FrameBuffer.Split(ref frames))));
         }
         finally
         {

@@ -41,12 +41,16 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         _dialer = new(this, _identity, _stopping.Token);
         _pending = new PendingConnections(Math.Min(Options.MaxPendingConnections, Descriptors.MaxPeerHandshakes));
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
+        Tickets = MessageTickets.Get(system);
+        Tickets.IsEnabled = MessageTickets.AreSafeWith(system.Settings.Config, config);
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
     }
 
     public SocketTransportOptions Options { get; }
 
     public InboundLoad Load { get; }
+
+    public MessageTickets Tickets { get; }
 
     private static DescriptorAccount Descriptors => DescriptorAccount.Process;
 

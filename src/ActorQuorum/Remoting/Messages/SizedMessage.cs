@@ -1,0 +1,35 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
+using Google.Protobuf;
+
+namespace ActorQuorum.Remoting.Messages;
+
+/// <summary>A message whose encoded size is known, so that it can be written straight into its frame.</summary>
+/// <param name="Header">The encoded header.</param>
+/// <param name="Message">The message.</param>
+/// <param name="Generated">The fields that <see cref="BatchEncoding"/> does not write, or null.</param>
+/// <param name="SizeBytes">The size with the header.</param>
+internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMessage Message, IMessage? Generated, int SizeBytes)
+{
+    public byte[] ToArray()
+    {
+        var bytes = new byte[SizeBytes];
+        WriteTo(bytes);
+        return bytes;
+    }
+
+    public void WriteTo(Span<byte> bytes)
+    {
+        var writer = new WireWriter(bytes);
+        writer.Raw(Header.Span);
+        if (Message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append);
+        if (Message is Forward single) BatchEncoding.Write(ref writer, single);
+        foreach (var forward in (Message as RequestBatch)?.Forwards ?? [])
+        {
+            writer.Length(1, BatchEncoding.GetSize(forward));
+            BatchEncoding.Write(ref writer, forward);
+        }
+
+        Generated?.WriteTo(bytes[writer.Position..]);
+    }
+}
