@@ -36,15 +36,25 @@ internal sealed class LogSegments(string directory)
     /// <param name="tails">The durable end of each group's log.</param>
     public IReadOnlyList<string> TakeUnneeded(IReadOnlyDictionary<int, GroupLogState> tails)
     {
-        int first = _segments.FindLastIndex(segment => segment.MarkLogStart
-            && segment.LastIndexes.All(group => group.Value <= tails[group.Key].Base.Index));
+        int first = _segments.Count - 1;
+        while (first > 0 && !CanBeFirst(_segments[first], tails))
+            first--;
         if (first <= 0)
             return [];
+
         List<Segment> unneeded = _segments[..first];
         _segments.RemoveRange(0, first);
         Closed = Closed[first..];
         EarlierBytes -= unneeded.Sum(segment => segment.SizeBytes);
         return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.GetFileName(segment.Number)));
+    }
+
+    private static bool CanBeFirst(Segment segment, IReadOnlyDictionary<int, GroupLogState> tails)
+    {
+        foreach ((int group, long lastIndex) in segment.LastIndexes)
+            if (lastIndex > tails[group].Base.Index)
+                return false;
+        return segment.MarkLogStart;
     }
 
     private sealed class Segment(long number, Dictionary<int, long> lastIndexes)

@@ -11,25 +11,26 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
     private readonly ArrayBufferWriter<byte> _rows = new();
     private readonly List<ushort> _starts = [];
     private readonly List<uint> _hashes = [];
+    private readonly ArrayBufferWriter<byte> _lastKey = new();
     private TableWriter? _parent;
     private byte[]? _firstKey;
-    private byte[] _lastKey = [];
     private (byte[] Key, long Revision) _bound;
     private int _firstEnd;
 
-    /// <summary>Begins a row, and returns the buffer for its fields. The key must not change afterwards.</summary>
-    public ArrayBufferWriter<byte> Add(byte[] key, long revision = 0)
+    /// <summary>Begins a row, and returns the buffer for its fields.</summary>
+    public ArrayBufferWriter<byte> Add(ReadOnlySpan<byte> key, long revision = 0)
     {
         // The first row does not count, so that a block has two rows however long they are.
         if (_starts.Count > 0 && _rows.WrittenCount - _firstEnd >= output.BlockBytes) AddToParent(WriteBlock());
-        var shared = key.AsSpan().CommonPrefixLength(_firstKey);
+        var shared = key.CommonPrefixLength(_firstKey);
         if (_starts.Count == 0) _firstEnd = _rows.WrittenCount;
-        if (_firstKey is null) (_firstKey, _bound) = (key, FindBound(key, revision));
+        if (_firstKey is null) _bound = FindBound(_firstKey = key.ToArray(), revision);
         else _starts.Add((ushort)(_rows.WrittenCount - _firstEnd));
         if (hasFilter) _hashes.Add(KeyFilter.Hash(key));
-        _lastKey = key;
+        _lastKey.ResetWrittenCount();
+        _lastKey.Raw(key);
         _rows.Number(shared);
-        _rows.Bytes(key.AsSpan(shared));
+        _rows.Bytes(key[shared..]);
         _rows.Number(revision);
         return _rows;
     }
@@ -46,7 +47,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
 
     /// <summary>A leaf's bound is the shortest key that separates it from the previous leaf.</summary>
     private (byte[] Key, long Revision) FindBound(byte[] key, long revision) =>
-        level == 0 && key.AsSpan().CommonPrefixLength(_lastKey) is var common && common < key.Length
+        level == 0 && key.AsSpan().CommonPrefixLength(_lastKey.WrittenSpan) is var common && common < key.Length
             ? (key[..(common + 1)], Table.BeforeAll)
             : (key, revision);
 

@@ -29,12 +29,8 @@ internal abstract class StoredValue
     private long _location;
     private uint _crc;
 
-    /// <summary>Copies the bytes, unless they fill a whole array. A part of an array would keep the rest in memory.</summary>
-    protected StoredValue(ReadOnlyMemory<byte> bytes)
-    {
-        _holder = MemoryMarshal.TryGetArray(bytes, out var part) && part.Array?.Length == bytes.Length ? part.Array : bytes.ToArray();
-        ValueLength = bytes.Length;
-    }
+    /// <summary>Creates an empty value, for <see cref="Initialize"/>.</summary>
+    protected StoredValue() => _holder = Array.Empty<byte>();
 
     protected StoredValue(in ValueReference reference) =>
         (_holder, _location, ValueLength, _crc) = (reference.Source, reference.Location, reference.Length, reference.Crc);
@@ -46,7 +42,7 @@ internal abstract class StoredValue
     public static IEqualityComparer<StoredValue> Identity { get; } =
         EqualityComparer<StoredValue>.Create((left, right) => left!.IsSame(right), value => value.OwnerHash);
 
-    public int ValueLength { get; }
+    public int ValueLength { get; private set; }
 
     /// <summary>The bytes. Getting them can read the disk.</summary>
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
@@ -110,5 +106,12 @@ internal abstract class StoredValue
         owner._crc = Crc;
         Volatile.Write(ref owner._location, location);
         owner._holder = source;
+    }
+
+    /// <summary>Copies the bytes, unless they fill a whole array. A part of an array would keep the rest in memory.</summary>
+    protected void Initialize(ReadOnlyMemory<byte> bytes)
+    {
+        _holder = MemoryMarshal.TryGetArray(bytes, out var part) && part.Array?.Length == bytes.Length ? part.Array : bytes.ToArray();
+        ValueLength = bytes.Length;
     }
 }

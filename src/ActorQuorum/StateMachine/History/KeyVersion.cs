@@ -10,15 +10,15 @@ namespace ActorQuorum.StateMachine.History;
 /// </summary>
 internal sealed class KeyVersion : StoredValue
 {
+    private const int BatchLength = 64;
+
+    /// <summary>A list of unused objects, linked like a history.</summary>
+    [ThreadStatic]
+    private static KeyVersion? s_unused;
+
     private KeyVersion? _older;
 
-    private KeyVersion(
-        byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
-        : base(value)
-    {
-        (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
-        if (older is not null) LinkOlder(older);
-    }
+    private KeyVersion() => Key = [];
 
     private KeyVersion(byte[] key, long revision, long createRevision, long version, in ValueReference value, long lease)
         : base(value) => (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
@@ -31,18 +31,18 @@ internal sealed class KeyVersion : StoredValue
     }
 
     /// <summary>The key. The versions in one list share one array.</summary>
-    public byte[] Key { get; }
+    public byte[] Key { get; private set; }
 
-    public long ModRevision { get; }
+    public long ModRevision { get; private set; }
 
     /// <summary>The revision of the put that created the key; zero for a tombstone.</summary>
-    public long CreateRevision { get; }
+    public long CreateRevision { get; private set; }
 
     /// <summary>The number of puts since the key was created, starting at one; zero for a tombstone.</summary>
-    public long Version { get; }
+    public long Version { get; private set; }
 
     /// <summary>The lease that the key belongs to; zero for none, and for a tombstone.</summary>
-    public long Lease { get; }
+    public long Lease { get; private set; }
 
     /// <summary>The version before this one; null if there is none, if it was dropped, or if it is in an index file.</summary>
     public KeyVersion? Older => Volatile.Read(ref _older);
@@ -65,18 +65,19 @@ internal sealed class KeyVersion : StoredValue
 
     public static KeyVersion Put(byte[] key, KeyVersion? older, long revision, ReadOnlyMemory<byte> value, long lease = 0) =>
         older is { IsLive: true }
-            ? new KeyVersion(key, revision, older.CreateRevision, older.Version + 1, value, lease, older)
-            : new KeyVersion(key, revision, revision, 1, value, lease, older);
+            ? TakeUnused().Initialize(key, revision, older.CreateRevision, older.Version + 1, value, lease, older)
+            : TakeUnused().Initialize(key, revision, revision, 1, value, lease, older);
 
     /// <summary>Creates the successor of a live version, with the same value. It neither reads nor copies that value.</summary>
     public static KeyVersion KeepValue(KeyVersion older, long revision, long lease) =>
         new(older, revision, older.Version + 1, lease, older);
 
-    public static KeyVersion Tombstone(byte[] key, KeyVersion older, long revision) => new(key, revision, 0, 0, default, 0, older);
+    public static KeyVersion Tombstone(byte[] key, KeyVersion older, long revision) =>
+        TakeUnused().Initialize(key, revision, 0, 0, default, 0, older);
 
     public static KeyVersion Restored(
         byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease) =>
-        new(key, revision, createRevision, version, value, lease, null);
+        new KeyVersion().Initialize(key, revision, createRevision, version, value, lease, null);
 
     public static KeyVersion Restored(byte[] key, long revision, long createRevision, long version, in ValueReference value, long lease) =>
         new(key, revision, createRevision, version, value, lease);
@@ -106,4 +107,25 @@ internal sealed class KeyVersion : StoredValue
     }
 
     public void DropOlder() => Volatile.Write(ref _older, null);
+
+    /// <summary>
+    /// Versions are allocated side by side, because they outlive the requests around them. The collector moves adjacent objects as one
+    /// block, which is much faster than moving each alone. No object is used twice.
+    /// </summary>
+    private static KeyVersion TakeUnused()
+    {
+        var first = s_unused;
+        for (var missing = first is null ? BatchLength : 0; missing > 0; missing--) first = new() { _older = first };
+        (s_unused, first!._older) = (first._older, null);
+        return first;
+    }
+
+    private KeyVersion Initialize(
+        byte[] key, long revision, long createRevision, long version, ReadOnlyMemory<byte> value, long lease, KeyVersion? older)
+    {
+        Initialize(value);
+        (Key, ModRevision, CreateRevision, Version, Lease) = (key, revision, createRevision, version, lease);
+        if (older is not null) LinkOlder(older);
+        return this;
+    }
 }

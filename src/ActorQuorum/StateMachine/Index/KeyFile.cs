@@ -68,11 +68,13 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
     public StoredBytes Bytes => summary.Bytes;
 
     /// <summary>Returns a key of a table that sorts by a number first.</summary>
-    public static byte[] ToRowKey(long number, ReadOnlySpan<byte> rest = default)
+    /// <remarks>It uses <paramref name="buffer"/> if that is long enough.</remarks>
+    public static ReadOnlySpan<byte> ToRowKey(long number, scoped ReadOnlySpan<byte> rest = default, Span<byte> buffer = default)
     {
-        var key = new byte[sizeof(long) + rest.Length];
+        var length = sizeof(long) + rest.Length;
+        var key = length <= buffer.Length ? buffer[..length] : new byte[length];
         BinaryPrimitives.WriteInt64BigEndian(key, number ^ long.MinValue);
-        rest.CopyTo(key.AsSpan(sizeof(long)));
+        rest.CopyTo(key[sizeof(long)..]);
         return key;
     }
 
@@ -145,10 +147,14 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
 
     private static KeyChange DecodeChange(Row row, out StoredBytes before)
     {
-        var key = row.CopyKey();
+        var shared = Math.Min(sizeof(long), row.Prefix.Length);
+        Span<byte> number = stackalloc byte[sizeof(long)];
+        row.Prefix[..shared].CopyTo(number);
+        row.Suffix[..(sizeof(long) - shared)].CopyTo(number[shared..]);
+        byte[] key = [.. row.Prefix[shared..], .. row.Suffix[(sizeof(long) - shared)..]];
         var fields = row.Fields;
         before = new(fields.Number(), fields.Number());
-        return new(ReadNumber(key), key[sizeof(long)..], (int)fields.Signed(), new(fields.Number(), fields.Number()));
+        return new(ReadNumber(number), key, (int)fields.Signed(), new(fields.Number(), fields.Number()));
     }
 
     private bool IsBelowAll(ReadOnlySpan<byte> key) => key.SequenceCompareTo(summary.LowKey) < 0;
@@ -160,7 +166,8 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
     {
         if (IsAboveAll(from.Span)) yield break;
         using var rows = table.Seek(from.Span, revision, keeps);
-        while (rows.MoveNext()) yield return table == _heads ? DecodeHead(rows.Current) : Decode(rows.Current);
+        for (KeyVersion? last = null; rows.MoveNext();)
+            yield return last = table == _heads ? DecodeHead(rows.Current) : Decode(rows.Current, last?.Key);
     }
 
     /// <summary>A head begins with the net number of keys before it.</summary>
@@ -170,10 +177,11 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
         return Decode(row);
     }
 
-    private KeyVersion Decode(Row row)
+    private KeyVersion Decode(Row row, byte[]? lastKey = null)
     {
         var fields = row.Fields;
-        var (key, revision, flags) = (row.CopyKey(), row.Revision, fields.Number());
+        var key = lastKey is not null && row.HasKey(lastKey) ? lastKey : row.CopyKey();
+        var (revision, flags) = (row.Revision, fields.Number());
         var (created, count) = (flags & IsLive) != 0 ? (revision - fields.Number(), fields.Number()) : default;
         var lease = (flags & HasLease) != 0 ? fields.Number() : 0;
         var version = (flags & HasReference) == 0

@@ -16,6 +16,7 @@ internal sealed class KeyFileWriter
     private readonly TableWriter _leaseKeys;
     private readonly KeyFileSummary _summary = new();
     private readonly KeySizes _sizes;
+    private readonly byte[] _rowKey = new byte[256];
     private byte[]? _firstKey;
     private byte[] _lastKey = [];
 
@@ -72,7 +73,7 @@ internal sealed class KeyFileWriter
 
     public void Add(in KeyChange change)
     {
-        var row = _changes.Add(KeyFile.ToRowKey(change.Revision, change.Key));
+        var row = _changes.Add(KeyFile.ToRowKey(change.Revision, change.Key, _rowKey));
         row.Number(_summary.History.Keys);
         row.Number(_summary.History.Values);
         row.Signed(change.NetKeys);
@@ -81,7 +82,7 @@ internal sealed class KeyFileWriter
         _summary.History += change.History;
     }
 
-    public void AddLeaseKey(KeyVersion newest) => _leaseKeys.Add(KeyFile.ToRowKey(newest.Lease, newest.Key));
+    public void AddLeaseKey(KeyVersion newest) => _leaseKeys.Add(KeyFile.ToRowKey(newest.Lease, newest.Key, _rowKey));
 
     /// <summary>Makes the file durable. It stays <see cref="ValueFileState.Open"/>.</summary>
     public KeyFile Complete()

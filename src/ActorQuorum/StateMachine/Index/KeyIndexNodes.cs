@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
 /// A node of the key index. Each call to <see cref="KeyIndex.Freeze"/> starts a new edition of the index. Nodes from earlier editions are
-/// immutable, because views may share them.
+/// shared with views, and change only as <see cref="TreeEdit.IsInPlace"/> allows.
 /// </summary>
 internal abstract class IndexNode(long edition)
 {
@@ -48,6 +49,12 @@ internal struct IndexSlots
     private IndexSlot _first;
 }
 
+[InlineArray(IndexNode.Capacity)]
+internal struct IndexTags
+{
+    private byte _first;
+}
+
 /// <summary>The children of a branch, stored inside the branch.</summary>
 [InlineArray(IndexNode.Capacity)]
 internal struct IndexChildren
@@ -64,9 +71,24 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
 {
     private IndexSlots _slots;
 
+    /// <summary>One byte of each key's hash. The keys are scattered over the heap, so each comparison can miss the CPU's cache.</summary>
+    private IndexTags _tags;
+
     public Span<IndexSlot> Slots => ((Span<IndexSlot>)_slots)[..Count];
 
-    public IndexLeaf Copy(long edition) => new(edition) { Count = Count, _slots = _slots };
+    private Span<byte> Tags => ((Span<byte>)_tags)[..Count];
+
+    public IndexLeaf Copy(long edition) => new(edition) { Count = Count, _slots = _slots, _tags = _tags };
+
+    /// <summary>Returns the slot of <paramref name="key"/>, or -1. Unlike <see cref="Search"/>, it rarely reads another key.</summary>
+    public int IndexOf(ReadOnlySpan<byte> key)
+    {
+        var tag = GetTag(key);
+        for (var at = 0; Tags[at..].IndexOf(tag) is >= 0 and var skipped; at++)
+            if (key.SequenceEqual(_slots[at += skipped].Key))
+                return at;
+        return -1;
+    }
 
     /// <summary>Returns the slot of <paramref name="key"/>, or the bitwise complement of the slot where it would be inserted.</summary>
     public int Search(ReadOnlySpan<byte> key)
@@ -110,6 +132,8 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         var slots = Slots;
         slots[at..^1].CopyTo(slots[(at + 1)..]);
         slots[at] = slot;
+        Tags[at..^1].CopyTo(Tags[(at + 1)..]);
+        Tags[at] = GetTag(slot.Key);
     }
 
     public void RemoveAt(int at)
@@ -117,6 +141,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         var slots = Slots;
         slots[(at + 1)..].CopyTo(slots[at..]);
         slots[^1] = default;
+        Tags[(at + 1)..].CopyTo(Tags[at..]);
         Count--;
     }
 
@@ -126,6 +151,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         var at = Count;
         Count += right.Count;
         right.Slots.CopyTo(Slots[at..]);
+        right.Tags.CopyTo(Tags[at..]);
     }
 
     /// <summary>Moves the slots starting at <paramref name="from"/> into a new leaf.</summary>
@@ -135,9 +161,12 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
         var moved = Slots[from..];
         moved.CopyTo(right.Slots);
         moved.Clear();
+        Tags[from..].CopyTo(right.Tags);
         Count = from;
         return right;
     }
+
+    private static byte GetTag(ReadOnlySpan<byte> key) => (byte)Crc32C.Append(0, key);
 }
 
 /// <summary>An inner node, with its subtrees in key order.</summary>

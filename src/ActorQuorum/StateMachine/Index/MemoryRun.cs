@@ -70,7 +70,7 @@ internal static class TreeReads
     {
         while (node is IndexBranch branch) node = branch.Children[branch.Search(key)].Node;
         var leaf = (IndexLeaf)node;
-        return leaf.Search(key) is >= 0 and var at ? leaf.Slots[at].Newest : null;
+        return leaf.IndexOf(key) is >= 0 and var at ? leaf.Slots[at].Newest : null;
     }
 
     /// <inheritdoc cref="IKeyRun.CountBelow"/>

@@ -50,7 +50,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     {
         while (node is IndexBranch branch) node = branch.Children[branch.Search(_key)].Node;
         var leaf = (IndexLeaf)node;
-        if (leaf.Search(_key) is not (>= 0 and var at) || leaf.Slots[at].Newest is not { IsLive: true } current) return false;
+        if (leaf.IndexOf(_key) is not (>= 0 and var at) || leaf.Slots[at].Newest is not { IsLive: true } current) return false;
         var added = CreateVersion(current.Key, current);
         Volatile.WriteBarrier();
         leaf.Slots[at].Newest = added;
