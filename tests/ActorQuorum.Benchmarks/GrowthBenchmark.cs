@@ -15,6 +15,7 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
 {
     private const int Clients = 8;
     private const int Rounds = 9;
+    private const int Restarts = 5;
     private const int Namespaces = 1000;
     private const int PutsPerTransaction = 100;
 
@@ -29,7 +30,6 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
     {
         using ThreeProcesses cluster = options.Contains("etcd") ? new EtcdProcesses() : Create(Find("aq"), portOffset: 0);
         await cluster.StartAsync();
-        await RestartAsync(cluster, keys: 0);
         foreach (var (first, keys) in sizes.Prepend(0).Zip(sizes))
         {
             using var node = new Endpoint(cluster.Endpoints[0]);
@@ -45,7 +45,7 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
                 $"{await GetTermAsync(node) - firstTerm} elections, ",
                 $"private memory of the largest node {cluster.Processes.Max(process => process?.PrivateBytes) >> 20} MiB");
             if (cluster is QuorumProcesses) await ReportPausesAsync(cluster);
-            await RestartAsync(cluster, keys);
+            await CompareRestartsAsync(cluster, keys);
         }
     }
 
@@ -63,15 +63,44 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
         Program = program, HeapBytes = Find("heap") is { } heap ? long.Parse(heap, CultureInfo.InvariantCulture) << 20 : null,
     };
 
-    private async Task RestartAsync(ThreeProcesses cluster, int keys)
+    private void Kill(ThreeProcesses cluster)
     {
         for (var i = 0; i < Nodes; i++) cluster.Kill(i);
+    }
+
+    /// <summary>Only one of the two clusters runs at a time.</summary>
+    private async Task CompareRestartsAsync(ThreeProcesses cluster, int keys)
+    {
+        using var empty = Create(Find("aq"), portOffset: 20);
+        List<(double Empty, double Full)> times = [];
+        for (var round = 0; round < Restarts; round++)
+        {
+            Kill(cluster);
+            if (round == 0)
+            {
+                await empty.StartAsync();
+                Kill(empty);
+            }
+
+            var emptySeconds = await TimeStartAsync(empty, keys: 0);
+            Kill(empty);
+            times.Add((emptySeconds, await TimeStartAsync(cluster, keys)));
+        }
+
+        double[] ratios = [.. times.Select(time => time.Full / time.Empty)];
+        Report.Line(
+            $"restart, until a linearizable read succeeds on each node: {Report.Median(times.Select(time => time.Full)):0.0} s, ",
+            $"{Report.Median(ratios):0.00} times an empty ActorQuorum (first {ratios[0]:0.00}, highest {ratios.Max():0.00})");
+    }
+
+    private static async Task<double> TimeStartAsync(ThreeProcesses cluster, int keys)
+    {
         var watch = Stopwatch.StartNew();
         await cluster.StartAsync(endpoint =>
             endpoint.CallAsync((node, call) => node.KV.RangeAsync(new() { Key = GetKey(0) }, call), TimeSpan.FromSeconds(1)));
-        Report.Line($"restart with {keys} keys, until a linearizable read succeeds on each node: {watch.Elapsed.TotalSeconds:0.0} s");
+        var seconds = watch.Elapsed.TotalSeconds;
         using var first = new Endpoint(cluster.Endpoints[0]);
-        if ((await ReadPageAsync(first, 0, limit: 1)).Count != keys) throw new InvalidOperationException("Keys are missing.");
+        return (await ReadPageAsync(first, 0, limit: 1)).Count == keys ? seconds : throw new InvalidOperationException("Keys are missing.");
     }
 
     private async Task CompareLoadsAsync(ThreeProcesses large, int keys)

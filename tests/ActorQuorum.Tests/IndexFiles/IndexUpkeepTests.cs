@@ -109,6 +109,21 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
+    public void A_starting_node_merges_only_after_its_replay()
+    {
+        Start(log => log with { MaintenanceRateBytes = 3000 });
+        Fill(300, 205);
+        foreach (var node in _cluster.Nodes) _cluster.Crash(node);
+        _cluster.Restart(_leader);
+        var runs = GetRuns(_leader).All.Length;
+
+        _cluster.RunFor(TimeSpan.FromSeconds(60));
+        GetRuns(_leader).All.Length.ShouldBe(runs);
+        _cluster.Restart(_follower);
+        _cluster.RunUntil(() => GetRuns(_leader).All.Length < runs, "files are merged", 60);
+    }
+
+    [Fact]
     public void A_solo_node_and_a_restored_one_have_all_keys()
     {
         Start();

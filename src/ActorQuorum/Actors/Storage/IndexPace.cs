@@ -38,7 +38,7 @@ internal sealed class IndexPace(ActorHost context, Replica node, SnapshotTrigger
             || (snapshots.IsCapturing && node.Store.IndexFullness >= MaxFullness)
             || (node.IsIndexDamaged && node.View.Core.Leader != node.Self && !node.ReportsDamagedIndex(node.View.Core.Leader)));
 
-    public static TimeSpan GetPause(double addedBytes, int runs, double fullness, long bytesPerSecond)
+    private static TimeSpan GetPause(double addedBytes, int runs, double fullness, long bytesPerSecond)
     {
         var backlog = Math.Max(0, runs - MaxRuns) + (BacklogPerFullness * Math.Max(0, fullness - 1));
         return TimeSpan.FromSeconds(Math.Min(addedBytes * backlog * backlog / bytesPerSecond, s_maxPause.TotalSeconds));

@@ -15,6 +15,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
 {
     private const int MaxMerges = 3;
     private const int MaxInputs = 12;
+    private const int MaxRunsAtStart = 20;
 
     /// <summary>A file is merged with the newer ones once those are this much larger. So about four equal files become one.</summary>
     private const double Growth = 2.5;
@@ -39,7 +40,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     private RunSet Published => node.View.State.View.Index.Older;
 
     /// <summary>Returns the files that are worth merging next, or null.</summary>
-    public static RunSet? Choose(RunSet runs, Func<IKeyRun, bool> isTaken, long smallBytes, long roomBytes)
+    private static RunSet? Choose(RunSet runs, Func<IKeyRun, bool> isTaken, long smallBytes, long roomBytes)
     {
         for (var first = 0; first < runs.All.Length; first++)
         {
@@ -86,6 +87,10 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
             if (ended.Result is null) ended.Dispose();
             _merges.Remove(ended);
         }
+
+        // A merge would take the processor from a starting node.
+        if (node.View.State.AppliedIndex < node.ReplayEnd && index.Older.All.Length < MaxRunsAtStart)
+            _retryAt = context.Now + (2 * s_retryPause);
 
         var smallBytes = Math.Max(1, values.Options.IndexMemoryBytes / SmallDivisor);
         var roomBytes = node.Disk?.FreeBytes - values.Options.ReserveBytes ?? long.MaxValue;
