@@ -10,7 +10,7 @@ internal static class SpaceOutput
 {
     public static void PrintTable(IEnumerable<(string Name, StatusResponse? Status)> nodes)
     {
-        var table = Tables.Create("name", "memory", "memory quota", "keys + values", "disk quota", "value files");
+        var table = Tables.Create("name", "memory", "memory quota", "with values", "disk quota", "value files");
         foreach (var (name, status) in nodes)
         {
             if (status is not { MemoryQuota: > 0 }) continue;

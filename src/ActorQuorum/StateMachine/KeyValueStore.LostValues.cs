@@ -2,7 +2,9 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine;
 
@@ -49,38 +51,50 @@ internal sealed partial class KeyValueStore
     /// Makes versions unreadable: it deletes the keys that still have them, and compacts the history just far enough. Versions that are
     /// already unreadable are skipped, so a repetition changes nothing.
     /// </summary>
-    public void GiveUp(IEnumerable<(byte[] Key, long Revision)> values)
+    public void GiveUp(IEnumerable<(byte[] Key, long Revision)> values) => Remove(FindLosses(values, _index.Current, Prepared));
+
+    private static Losses FindLosses(IEnumerable<(byte[] Key, long Revision)> values, KeyIndexRoot index, PreparedWrite state)
     {
-        var (oldestKept, current) = (_compacted.Value, new List<KeyVersion>());
+        var (oldestKept, current) = (state.Compacted, new List<KeyVersion>());
         foreach (var (key, revision) in values)
         {
-            if (!_index.Current.TryFind(key, Math.Max(revision, _compacted.Value), out var lost) || lost.Newest.ModRevision != revision)
-                continue;
-            var successor = _index.Current.Versions(key).TakeWhile(version => version.ModRevision > revision).LastOrDefault();
+            if (!index.TryFind(key, Math.Max(revision, state.Compacted), out var lost) || lost.Newest.ModRevision != revision) continue;
+
+            var successor = index.Versions(key).TakeWhile(version => version.ModRevision > revision).LastOrDefault();
             if (successor is null) current.Add(lost.Newest);
-            oldestKept = Math.Max(oldestKept, successor?.ModRevision ?? _revision + 1);
+            oldestKept = Math.Max(oldestKept, successor?.ModRevision ?? state.Revision + 1);
         }
 
-        // Nothing changes before all keys are read.
-        foreach (var version in current.Distinct<KeyVersion>(StoredValue.Identity)) _index.Delete(version, _revision + 1);
-        if (current.Count > 0) AdvanceRevision();
-        if (oldestKept > _compacted.Value) CompactTo(oldestKept);
+        return new(current, oldestKept);
+    }
+
+    private void Remove(Losses losses)
+    {
+        foreach (var version in losses.Current.Distinct<KeyVersion>(StoredValue.Identity)) _index.Delete(version, _revision + 1);
+        if (losses.Current.Count > 0) AdvanceRevision();
+        if (losses.OldestKept > _compacted.Value) CompactTo(losses.OldestKept);
     }
 
     private CommandResult? GiveUp(long index, ReadOnlyMemory<byte> request)
     {
         if (GiveUpCommand.Read(request.Span) is not { } command) return Refusal.MalformedMessage.At(_revision);
-        try
+        Losses losses = default;
+        if (_index.HasFiles) return Fork(Find, End);
+        Find(Prepared, _index);
+        return End();
+
+        WriteOutcome Find(PreparedWrite state, KeyIndex keys)
         {
-            GiveUp(command.Values);
-        }
-        catch (ValueUnavailableException failure)
-        {
-            return Block(failure, () => GiveUp(index, request));
+            losses = FindLosses(command.Values, keys.Current, state);
+            return default;
         }
 
-        _agreedIndex = index;
-        return Answer(default);
+        CommandResult End()
+        {
+            Remove(losses);
+            _agreedIndex = index;
+            return Answer(default);
+        }
     }
 
     /// <summary>The caller must not mistake an omitted answer for an empty one.</summary>
@@ -90,4 +104,7 @@ internal sealed partial class KeyValueStore
         _omitted = default;
         return result.IsSuccess ? s_answerDamaged.At(result.Revision) : result;
     }
+
+    /// <summary>The lost versions that are still the newest of their keys, and the first revision that has no lost version.</summary>
+    private readonly record struct Losses(List<KeyVersion> Current, long OldestKept);
 }

@@ -351,6 +351,7 @@ internal sealed partial class KeyValueStore
         Alarms = _alarms,
         Level = _level,
         Writes = _writes.Summary,
+        QuotaBytes = QuotaBytes,
         Gaps = Gaps.Since(_compacted.Value),
     };
 

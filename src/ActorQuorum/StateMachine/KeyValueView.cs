@@ -39,6 +39,8 @@ internal sealed class KeyValueView(
 
     public WriteSummary Writes { get; init; }
 
+    public long QuotaBytes { get; init; } = long.MaxValue;
+
     /// <summary>The skipped revisions above <see cref="Compacted"/>. They are refused like compacted revisions.</summary>
     public RevisionGaps Gaps { get; init; } = RevisionGaps.None;
 
@@ -93,7 +95,7 @@ internal sealed class KeyValueView(
 
         // Check the permissions first, because the estimate reveals how many keys a range has.
         if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Index) is { } refusal) return refusal.At(Revision);
-        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Index, Revision);
+        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Index, Revision, QuotaBytes);
         return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
     }
 

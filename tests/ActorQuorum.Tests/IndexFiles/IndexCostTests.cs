@@ -4,6 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
@@ -71,6 +72,29 @@ public sealed class IndexCostTests
         _rig.Store.View.Index.Node.ShouldBeSameAs(view.Index.Node);
         (StoredText.ReadValue(view.Query(StoredText.Get("a"))), _rig.Get("a")).ShouldBe(("old", "new"));
         ContentDigest.Compute(view).ShouldBe(digest);
+    }
+
+    [Fact]
+    public void Giving_up_a_value_reads_the_files_on_another_thread()
+    {
+        var lost = _rig.Find(ValueRig.Key(77));
+        _rig.Apply(new GiveUpCommand(0, [(lost.Key, lost.ModRevision)]).Encode())!.Error.ShouldBeNull();
+
+        (_rig.BytesReadWhileApplying, _rig.Get(ValueRig.Key(77)), ReadPage().Count).ShouldBe((0, null, Keys - 1));
+    }
+
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(2, true)]
+    public void A_write_may_sort_as_many_keys_as_fit_into_the_quota(int divisor, bool isRefused)
+    {
+        _rig.Store.QuotaBytes = _rig.Store.SizeBytes / divisor;
+        _rig.Put("a", "v");
+        var sorted = Txns.Get("key", "kez");
+        (sorted.RequestRange.SortOrder, sorted.RequestRange.Limit) = (RangeRequest.Types.SortOrder.Descend, Keys - 1);
+
+        var refusal = _rig.Store.View.RefuseIfExcessive(Command.Encode(CommandKind.Txn, Txns.Do(sorted, Txns.Put("b"))));
+        (refusal is not null).ShouldBe(isRefused);
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Operations;
@@ -42,6 +41,9 @@ internal ref struct RequestCost
     /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
     private bool ScansHistory { get; init; }
 
+    /// <summary>A write may load as many keys from index files as the quota would let the store keep in memory.</summary>
+    private long MaxLoadedBytes { get; init; }
+
     /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
     public static bool NeedsSpace(ReadOnlyMemory<byte> command) =>
         !Command.TryDecode(command, out var kind, out var request) || NeedsSpace(kind, request);
@@ -73,11 +75,14 @@ internal ref struct RequestCost
     }
 
     /// <summary>Whether a transaction must be refused. This check is itself expensive.</summary>
-    public static bool IsExcessive(TxnFields txn, KeyIndexRoot index, long revision)
+    public static bool IsExcessive(TxnFields txn, KeyIndexRoot index, long revision, long quotaBytes = long.MaxValue)
     {
         var maxKeys = AllowedKeys + (MaxPasses * (long)index.Live);
         var maxBytes = AllowedBytes + (MaxPasses * (index.Sizes.TotalBytes + index.Sizes.DiskBytes));
-        var cost = new RequestCost(index, txn.IsReadOnly ? revision : KeyIndexRoot.Newest, maxKeys, maxBytes) { ScansHistory = true };
+        var cost = new RequestCost(index, txn.IsReadOnly ? revision : KeyIndexRoot.Newest, maxKeys, maxBytes)
+        {
+            ScansHistory = true, MaxLoadedBytes = quotaBytes,
+        };
         return !cost.TryAdd(txn);
     }
 
@@ -184,7 +189,7 @@ internal ref struct RequestCost
         using var scan = _index.Scan(range.Interval, range.Revision > 0 ? range.Revision : KeyIndexRoot.Newest);
         for (; count / 2 < range.Limit && scan.MoveNext(); count++)
             sizeBytes += _index.Sizes.Measure(scan.Current.Newest, withKey: true).Keys;
-        return count <= range.Limit || sizeBytes <= HeapAccount.Process.LargestRequestBytes;
+        return count <= range.Limit || sizeBytes <= MaxLoadedBytes;
     }
 
     private bool TryScan(KeyInterval interval, long limit, bool readsValues, long revision)
