@@ -19,7 +19,8 @@ switch ($Target) {
     'build'   { dotnet build ActorQuorum.sln -c Release -p:RunAnalyzers=true }
     'test'    { dotnet test ActorQuorum.sln }
     'test-slow' {
-        $status = 0
+        dotnet test ActorQuorum.sln --filter Length=long
+        $status = $LASTEXITCODE
         foreach ($project in 'Formats', 'EndToEnd', 'Mutants', 'Browser') {
             dotnet test "tests/ActorQuorum.${project}.Tests"
             if ($LASTEXITCODE -ne 0) { $status = 1 }

@@ -9,25 +9,46 @@ internal static class Loopback
     private const int First = 10_000;
     private const int Count = 22_000;
 
-    // Several test projects run at the same time, so each process starts at a different port.
-    private static int s_last = Environment.ProcessId * 401;
+    private const int BlockLength = 50;
 
-    /// <summary>Returns an unused loopback address as host:port. No other caller in this process gets the same port.</summary>
+    /// <summary>
+    /// Several test projects run at once. A process owns a block of ports while it listens on the first, so that no other process takes
+    /// the port of a node that has not started yet, or that restarts.
+    /// </summary>
+    private static readonly List<TcpListener> s_blocks = [];
+
+    private static int s_next = Environment.ProcessId * BlockLength % Count;
+
+    /// <summary>Returns an unused loopback address as host:port. No other caller gets the same port.</summary>
     public static string FreeAddress()
     {
-        while (true)
+        lock (s_blocks)
         {
-            var port = First + (int)((uint)Interlocked.Increment(ref s_last) % Count);
-            try
+            for (var attempts = 0; attempts < Count; attempts++)
             {
-                using var probe = new TcpListener(IPAddress.Loopback, port);
-                probe.Start();
-                return probe.LocalEndpoint.ToString()!;
+                var offset = s_next++ % Count;
+                var (listener, beginsBlock) = (TryListen(First + offset), offset % BlockLength == 0);
+                if (listener is null) s_next += beginsBlock ? BlockLength - 1 : 0;
+                else if (beginsBlock) s_blocks.Add(listener);
+                else using (listener) return listener.LocalEndpoint.ToString()!;
             }
-            catch (SocketException)
-            {
-                // The port is in use. Try the next port.
-            }
+        }
+
+        throw new InvalidOperationException("There is no free port on loopback.");
+    }
+
+    private static TcpListener? TryListen(int port)
+    {
+        var listener = new TcpListener(IPAddress.Loopback, port);
+        try
+        {
+            listener.Start();
+            return listener;
+        }
+        catch (SocketException)
+        {
+            listener.Dispose();
+            return null;
         }
     }
 }

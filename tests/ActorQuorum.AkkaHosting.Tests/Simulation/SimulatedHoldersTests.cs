@@ -15,6 +15,7 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
         int.Parse(Environment.GetEnvironmentVariable("ACTORQUORUM_HOLDER_SEEDS") ?? "5", CultureInfo.InvariantCulture);
 
     [Fact]
+    [Trait("Length", "long")]
     public void Leases_and_singletons_have_one_holder_and_rising_tokens_under_all_faults()
     {
         var (lease, singleton) = (new HolderCounts(), new HolderCounts());

@@ -8,6 +8,7 @@ public sealed class SlowReaderTests
     private const int MaxSeeds = 30;
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_range_of_seeds_reaches_each_path_of_the_slow_readers_and_of_idempotency_keys()
     {
         var missed = typeof(ClientCounts).GetProperties().ToList();

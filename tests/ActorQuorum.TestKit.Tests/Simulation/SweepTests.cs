@@ -23,6 +23,7 @@ public sealed class SweepTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Row", "CO-8")]
+    [Trait("Length", "long")]
     public void All_guarantees_hold_under_all_faults_and_each_effect_is_reached()
     {
         for (var seed = 1; seed <= MinSeeds || (seed <= MaxSeeds && FindMissed().Any()); seed++)

@@ -9,6 +9,7 @@ public sealed class ValueFileTests
     private static readonly int[] s_seeds = [5, 11, 12, 14, 17, 35, .. Enumerable.Range(1, 100)];
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_range_of_seeds_reaches_each_path_of_the_values_on_disk()
     {
         var counts = new ValueCounts();

@@ -163,6 +163,7 @@ public sealed class ExactlyOnceTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_simulator_repeats_writes()
     {
         var options = new SimulationOptions { Seed = 0, Nodes = 3, Duration = TimeSpan.FromSeconds(10), Faults = [FaultKind.Duplication] };

@@ -204,6 +204,7 @@ public sealed class PriorityTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
+    [Trait("Length", "long")]
     public void After_random_faults_the_leadership_settles_at_the_highest_priority(ulong seed)
     {
         int[] priorities = [0, 1, 5, 5, 0, 9];

@@ -7,6 +7,7 @@ public sealed class VotingRunTests
 {
     [Fact]
     [Trait("Row", "QC-14")]
+    [Trait("Length", "long")]
     public void All_guarantees_hold_under_all_faults_and_each_effect_is_reached()
     {
         var counts = new VotingCoverage();
