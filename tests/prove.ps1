@@ -52,7 +52,8 @@ foreach ($name in $names) {
     Write-Output "dotnet $arguments"
     $lines = @()
     dotnet @arguments | Tee-Object -Variable lines
-    $result = if ($LASTEXITCODE -eq 0 -and -not ($lines -match 'Skipped: +[1-9]')) { 'passed' } else { $status = 1; 'FAILED' }
+    $hasRun = $arguments[0] -ne 'test' -or ($lines -match 'Passed: +[1-9]' -and -not ($lines -match 'Skipped: +[1-9]'))
+    $result = if ($LASTEXITCODE -eq 0 -and $hasRun) { 'passed' } else { $status = 1; 'FAILED' }
     $figures = $lines | ForEach-Object { [regex]::Matches($_, $pattern) } | ForEach-Object { $_.Value -replace ' \|', ':' }
     $table += "| $name | $result | $($figures -join ', ') |"
 }

@@ -12,7 +12,7 @@ internal static class Loopback
     private const int BlockLength = 50;
 
     /// <summary>
-    /// Several test projects run at once. A process owns a block of ports while it listens on the first, so that no other process takes
+    /// Several test projects run at once. A process owns a block of ports while it listens on the first, so that no other caller takes
     /// the port of a node that has not started yet, or that restarts.
     /// </summary>
     private static readonly List<TcpListener> s_blocks = [];

@@ -70,7 +70,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public static MemoryBudget Create(long clientMemoryBytes) => HeapAccount.Process.CreateBudget(clientMemoryBytes);
 
     /// <summary>
-    /// Counts a request or a peer message as garbage, which could otherwise grow as large as the key index. A message is copied about
+    /// Counts a request or a peer message as garbage, which could otherwise grow as large as the key index. A message is copied up to
     /// four times. Only two copies are counted, to keep collections rare: each one scans the whole index.
     /// </summary>
     public static void RecordMessage(int sizeBytes) => HeapAccount.Process.Clients.RecordArrays(sizeBytes, count: 2);

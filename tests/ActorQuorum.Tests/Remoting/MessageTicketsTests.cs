@@ -96,8 +96,8 @@ public sealed class MessageTicketsTests
     private static Forward CreateForward(int size) => new(size, RequestKind.Command, CreateBytes(size), TimeSpan.Zero);
 
     /// <summary>The three bytes after the message are the serializer's id.</summary>
-    private static byte[] ToFrame(byte[] message) =>
-        Field(1, Field(2, [.. Field(1, [1, 2, 3]), .. Field(2, [.. Field(1, message), 16, 0xBD, 0x37, .. Field(3, [4, 5])]), .. Field(4, [6])]));
+    private static byte[] ToFrame(byte[] message) => Field(
+        1, Field(2, [.. Field(1, [1, 2]), .. Field(2, [.. Field(1, message), 16, 0xBD, 0x37, .. Field(3, [4, 5])]), .. Field(4, [6])]));
 
     private static byte[] Field(int number, byte[] content)
     {

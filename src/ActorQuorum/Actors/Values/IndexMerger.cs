@@ -88,7 +88,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
             _merges.Remove(ended);
         }
 
-        // A merge would take the processor from a starting node.
+        // A merge would slow down the replay.
         if (node.View.State.AppliedIndex < node.ReplayEnd && index.Older.All.Length < MaxRunsAtStart)
             _retryAt = context.Now + (2 * s_retryPause);
 

@@ -8,7 +8,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
-/// Saves the copies that Akka.Remote makes of a serialized message: four on each side. A long message passes through Akka.Remote's
+/// Avoids the copies that Akka.Remote makes of a serialized message: four on each side. A long message passes through Akka.Remote's
 /// endpoints as a short ticket, and the socket exchanges one for the other. The bytes on the wire are the same as without tickets.
 /// </summary>
 /// <remarks>
@@ -22,7 +22,7 @@ internal sealed class MessageTickets(TimeProvider time) : IExtension
     public const int MaxIncomingBytes = 64 << 10;
     public const int Slots = 32;
 
-    /// <summary>Akka.Remote has long closed a connection whose frames wait for this time.</summary>
+    /// <summary>A slot is reused after this time. Its connection has timed out by then.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
     private const int TicketBytes = 2 + sizeof(long);
@@ -42,8 +42,12 @@ internal sealed class MessageTickets(TimeProvider time) : IExtension
 
     public static MessageTickets Get(ActorSystem system) => system.WithExtension<MessageTickets, Provider>();
 
-    public static bool AreSafeWith(Config system, Config transport) =>
-        system.GetStringList("akka.remote.enabled-transports").Count == 1 && transport.GetStringList("applied-adapters", []).Count == 0;
+    /// <summary>Whether nothing lies between the endpoints and this transport, and Akka.Remote does not log the sizes of frames.</summary>
+    public static bool AreSafeWith(Config system, Type transport) =>
+        system.GetStringList("akka.remote.enabled-transports") is [var only]
+        && system.GetString($"{only}.transport-class", "").Split(',')[0].Trim() == transport.FullName
+        && system.GetStringList($"{only}.applied-adapters", []).Count == 0
+        && system.GetString("akka.remote.log-frame-size-exceeding", "off") is "off" or "false" or "no";
 
     /// <summary>Appends an outgoing frame, with the message in place of a ticket. Returns false if it needs more than the room.</summary>
     public static bool TryAppend(ByteString frame, SendBuffer buffer, long roomBytes)

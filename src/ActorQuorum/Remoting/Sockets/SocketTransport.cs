@@ -42,7 +42,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         _pending = new PendingConnections(Math.Min(Options.MaxPendingConnections, Descriptors.MaxPeerHandshakes));
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
         Tickets = MessageTickets.Get(system);
-        Tickets.IsEnabled = MessageTickets.AreSafeWith(system.Settings.Config, config);
+        Tickets.IsEnabled = MessageTickets.AreSafeWith(system.Settings.Config, GetType());
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
     }
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.Index;
 
@@ -41,7 +42,7 @@ internal ref struct RequestCost
     /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
     private bool ScansHistory { get; init; }
 
-    /// <summary>A write may load as many keys from index files as the quota would let the store keep in memory.</summary>
+    /// <summary>A write may load as many keys as a store without index files could hold. A fixed quota can exceed the heap.</summary>
     private long MaxLoadedBytes { get; init; }
 
     /// <summary>Whether a command can grow the state. Other commands are accepted even when the store is out of space.</summary>
@@ -81,7 +82,7 @@ internal ref struct RequestCost
         var maxBytes = AllowedBytes + (MaxPasses * (index.Sizes.TotalBytes + index.Sizes.DiskBytes));
         var cost = new RequestCost(index, txn.IsReadOnly ? revision : KeyIndexRoot.Newest, maxKeys, maxBytes)
         {
-            ScansHistory = true, MaxLoadedBytes = quotaBytes,
+            ScansHistory = true, MaxLoadedBytes = Math.Min(quotaBytes, StorageOptions.DefaultQuotaBytes),
         };
         return !cost.TryAdd(txn);
     }
