@@ -50,7 +50,8 @@ internal static class PeerTargets
     { ExpectedExceptions = [typeof(MalformedMessageException)] };
 
     public static FuzzTarget Frames { get; } = new(
-        "peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], [12, 0, 0, 0, 10, 10, 18, 8, 18, 6, 10, 1, 9, 16, 0xBD, 0x37]], static bytes =>
+        "peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], [12, 0, 0, 0, 10, 10, 18, 8, 18, 6, 10, 1, 9, 16, 0xBD, 0x37]],
+        static bytes =>
     {
         using var buffer = new FrameBuffer(new MemoryStream(bytes));
         while (buffer.FillAsync().AsTask().GetAwaiter().GetResult())
