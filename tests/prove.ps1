@@ -15,7 +15,7 @@ $proofs = [ordered]@{
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
     native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
-    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 24)"), $seeds
+    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 11)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'

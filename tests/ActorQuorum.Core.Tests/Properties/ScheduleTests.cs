@@ -40,6 +40,7 @@ public sealed class ScheduleTests
     [Trait("Row", "CO-3")]
     [InlineData(0, 16)]
     [InlineData(3, 16)]
+    [Trait("Length", "long")]
     public void A_cluster_with_changing_members_keeps_all_guarantees(int trailing, int schedules)
     {
         var (joints, installed) = (0, 0);

@@ -7,6 +7,7 @@ public sealed class ChaosTests
 {
     [Fact]
     [Trait("Row", "QC-14")]
+    [Trait("Length", "long")]
     public void Random_faults_never_cause_two_masters_and_one_is_elected_afterwards()
     {
         var failures = new List<string>();

@@ -1,2 +1,2 @@
-// Runs at most two test classes in parallel. Each class starts several processes, and more load would make elections time out.
-[assembly: CollectionBehavior(MaxParallelThreads = 2)]
+// Runs at most three test classes in parallel. Each class starts several processes, and more load would make elections time out.
+[assembly: CollectionBehavior(MaxParallelThreads = 3)]

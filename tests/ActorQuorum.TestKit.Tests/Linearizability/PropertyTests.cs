@@ -32,6 +32,7 @@ public sealed class PropertyTests
     [InlineData(7, 25, 40)]
     [InlineData(8, 40, 15)]
     [InlineData(7, 12, 70)]
+    [Trait("Length", "long")]
     public void The_checker_gives_the_same_result_as_trying_all_orders(int operations, int time, int lostPercent)
     {
         var (linearizableCount, nonLinearizableCount) = (0, 0);
@@ -50,6 +51,7 @@ public sealed class PropertyTests
     [Theory]
     [InlineData(6, 20, 20)]
     [InlineData(8, 40, 40)]
+    [Trait("Length", "long")]
     public void A_counterexample_is_the_shortest_prefix_that_cannot_be_linearized(int operations, int time, int lostPercent)
     {
         var later = 0;

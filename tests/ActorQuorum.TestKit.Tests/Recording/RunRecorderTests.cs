@@ -22,6 +22,7 @@ public sealed class RunRecorderTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_recording()
     {
         var first = Json(s_options, RecordingWindow.Default);

@@ -12,6 +12,7 @@ public sealed class LeaseTimeTests
     [InlineData(1.5, false)]
     [InlineData(10, false)]
     [InlineData(10, true)]
+    [Trait("Length", "long")]
     public void A_lease_expires_although_leaders_change_more_often_than_its_TTL(double termSeconds, bool restartsAll)
     {
         var cluster = StartWithLease();

@@ -40,6 +40,7 @@ public sealed class SimulationRunTests
     /// Hash codes of strings differ between processes, so a trace that depends on the order of a dictionary would differ too.
     /// </summary>
     [Fact]
+    [Trait("Length", "long")]
     public async Task The_same_seed_gives_the_same_trace_in_another_process()
     {
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
@@ -53,6 +54,7 @@ public sealed class SimulationRunTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Length", "long")]
     public void Encoded_messages_have_the_same_effect_as_the_originals(ulong seed)
     {
         ulong ComputeTraceHash(bool isEncoded)

@@ -14,6 +14,7 @@ namespace ActorQuorum.Tests.Durability;
 public sealed class CrashPropertyTests
 {
     [Fact]
+    [Trait("Length", "long")]
     public void Recovery_returns_a_prefix_that_includes_all_flushed_records()
     {
         Arbitrary<int[]> work = Gen.Choose(0, 9999).ArrayOf().Where(steps => steps.Length > 0).ToArbitrary();

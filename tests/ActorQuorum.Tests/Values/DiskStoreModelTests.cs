@@ -80,6 +80,7 @@ public sealed class DiskStoreModelTests
     [InlineData(0, 0)]
     [InlineData(4000, 0)]
     [InlineData(4000, 64)]
+    [Trait("Length", "long")]
     public void Results_and_digests_are_the_same_as_in_memory(int cacheBytes, int inlineBytes)
     {
         var (forks, movedBytes) = (0, 0L);
@@ -100,6 +101,7 @@ public sealed class DiskStoreModelTests
     [InlineData(0, 100, 16)]
     [InlineData(4000, 600, 100)]
     [InlineData(1 << 20, 1 << 20, 2048)]
+    [Trait("Length", "long")]
     public void Index_files_change_no_result_digest_or_size(int cacheBytes, int memoryBytes, int blockBytes)
     {
         var options = ValueRig.Options with { CacheBytes = cacheBytes, IndexMemoryBytes = memoryBytes, BlockBytes = blockBytes };
