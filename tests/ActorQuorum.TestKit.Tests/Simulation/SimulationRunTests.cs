@@ -40,7 +40,6 @@ public sealed class SimulationRunTests
     /// Hash codes of strings differ between processes, so a trace that depends on the order of a dictionary would differ too.
     /// </summary>
     [Fact]
-    [Trait("Length", "long")]
     public async Task The_same_seed_gives_the_same_trace_in_another_process()
     {
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
