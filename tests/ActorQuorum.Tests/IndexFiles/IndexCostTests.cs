@@ -97,6 +97,25 @@ public sealed class IndexCostTests
         (refusal is not null).ShouldBe(isRefused);
     }
 
+    [Theory]
+    [InlineData(1 << 20, 1, true)]
+    [InlineData(1 << 20, 300, false)]
+    [InlineData(1 << 16, 1, false)]
+    public void A_small_store_searches_its_files_once_for_a_short_key(long cacheBytes, int keyBytes, bool isKept)
+    {
+        var (rig, key) = (new ValueRig(ValueRig.Options with { CacheBytes = cacheBytes }), new string('a', keyBytes));
+        rig.Fill(200);
+        foreach (var value in (string[])["short", ValueRig.Text("long")])
+        {
+            rig.Put(key, value);
+            rig.Flush();
+
+            ReferenceEquals(rig.Find(key).Key, rig.Find(key).Key).ShouldBe(isKept);
+            rig.Get(key).ShouldBe(value);
+            for (var i = 0; i < 400; i++) rig.Find(ValueRig.Key(i % 200)).ModRevision.ShouldBe(2 + (i % 200));
+        }
+    }
+
     [Fact]
     public void A_scan_jumps_over_deleted_keys()
     {

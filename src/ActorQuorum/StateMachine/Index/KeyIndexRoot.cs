@@ -42,7 +42,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
 
     private RunSet Runs => Older.WithNewest(new MemoryRun(this));
 
-    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(See(Node.Find(key)) ?? Older.FindLive(key), out found);
+    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(See(Node.Find(key)) ?? Older.Found.Find(key), out found);
 
     /// <summary>Returns the version of a key in the tree that this root has. See <see cref="TreeEdit.IsInPlace"/>.</summary>
     [return: NotNullIfNotNull(nameof(newest))]

@@ -23,6 +23,9 @@ internal sealed class RunSet
 
     public ImmutableArray<KeyFile> Files => field.IsDefault ? field = [.. All.OfType<KeyFile>()] : field;
 
+    /// <summary>Use it only for all older runs of an index.</summary>
+    public FoundKeys Found => field ??= new(this);
+
     public bool IsEmpty => All.IsEmpty;
 
     public int NetKeys => All.Sum(run => run.NetKeys);

@@ -1,0 +1,73 @@
+using System.Numerics;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Remembers the keys that were found in the files of a store with few keys. Such a store has files only for its history, and should be
+/// read as fast as one in memory. A slot is filled once and never replaced, so the collector has no work with it. Any thread can read.
+/// </summary>
+internal sealed class FoundKeys
+{
+    private const int MaxKeys = 32 << 10;
+
+    /// <summary>The limit for a key together with a value in its row.</summary>
+    private const int MaxRowBytes = 256;
+
+    /// <summary>The most that a key takes: its row, its version and its slots.</summary>
+    private const int BytesPerKey = 448;
+
+    /// <summary>The keys take at most this part of <c>storage.cache-size</c>, in addition to it.</summary>
+    private const int CacheDivisor = 8;
+
+    private const int Ways = 4;
+
+    private readonly RunSet _runs;
+    private readonly int _keys;
+    private KeyVersion?[]? _slots;
+
+    public FoundKeys(RunSet runs)
+    {
+        // A tree that waits to be written has values that still move.
+        var cacheBytes = runs.IsEmpty || runs.Files.Length < runs.All.Length ? 0 : runs.Files[0].Store.Options.CacheBytes;
+        (_runs, _keys) = (runs, runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0);
+    }
+
+    /// <summary>The memory when all keys have been found.</summary>
+    public long MaxBytes => _slots is null ? 0 : (long)_keys * BytesPerKey;
+
+    /// <summary>Gives the same result as <see cref="RunSet.FindLive"/>.</summary>
+    public KeyVersion? Find(ReadOnlySpan<byte> key)
+    {
+        if (_keys <= 0 || DiskReads.HasMissed) return _runs.FindLive(key);
+
+        var slots = _slots ??= new KeyVersion?[BitOperations.RoundUpToPowerOf2(2 * (uint)_keys) + Ways];
+        foreach (ref var slot in slots.AsSpan((int)(Crc32C.Append(0, key) & (slots.Length - Ways - 1)), Ways))
+        {
+            if (Volatile.Read(ref slot) is not { } known) return FindAndKeep(key, ref slot);
+            if (key.SequenceEqual(known.Key)) return Copy(known);
+        }
+
+        return _runs.FindLive(key);
+    }
+
+    /// <summary>Each reader gets its own object, because healing moves the value of the object that it was asked for.</summary>
+    private static KeyVersion Copy(KeyVersion from)
+    {
+        var copy = from.Reference is { } reference
+            ? KeyVersion.Restored(from.Key, from.ModRevision, from.CreateRevision, from.Version, reference, from.Lease)
+            : KeyVersion.Restored(from.Key, from.ModRevision, from.CreateRevision, from.Version, from.Value, from.Lease);
+        copy.CoversLive = from.CoversLive;
+        return copy;
+    }
+
+    private KeyVersion? FindAndKeep(ReadOnlySpan<byte> key, ref KeyVersion? slot)
+    {
+        var found = _runs.FindLive(key);
+        if (found is not null && key.Length + (found.Reference is null ? found.ValueLength : 0) <= MaxRowBytes)
+            Interlocked.CompareExchange(ref slot, Copy(found), null);
+        return found;
+    }
+}
