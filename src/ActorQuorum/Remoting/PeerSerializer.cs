@@ -11,9 +11,7 @@ namespace ActorQuorum.Remoting.Messages;
 /// </summary>
 internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    public const int Id = PeerProtocol.SerializerId;
-
-    public override int Identifier => Id;
+    public override int Identifier => PeerProtocol.SerializerId;
 
     // Resolved lazily, because Akka creates serializers before extensions are available.
     private InboundPeers Inbound => field ??= InboundPeers.Get(system);

@@ -18,7 +18,7 @@ internal sealed record InvalidMessage
 
 internal sealed class InvalidMessageSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
-    public override int Identifier => PeerSerializer.Id;
+    public override int Identifier => PeerProtocol.SerializerId;
 
     public override string Manifest(object o) => "HB";
 

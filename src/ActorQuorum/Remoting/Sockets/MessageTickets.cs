@@ -18,13 +18,13 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <param name="time">Frees the slots of frames that Akka.Remote has dropped with their connection.</param>
 internal sealed class MessageTickets(TimeProvider time) : IExtension
 {
-    public const int MinBytes = 256;
-    public const int MaxIncomingBytes = 64 << 10;
     public const int Slots = 32;
 
     /// <summary>A slot is reused after this time. Its connection has timed out by then.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
+    private const int MinBytes = 256;
+    private const int MaxIncomingBytes = 64 << 10;
     private const int TicketBytes = 2 + sizeof(long);
 
     /// <summary>No message begins with these bytes, because its header would be too long. An incoming ticket adds a number.</summary>
@@ -49,7 +49,7 @@ internal sealed class MessageTickets(TimeProvider time) : IExtension
         && system.GetStringList($"{only}.applied-adapters", []).Count == 0
         && system.GetString("akka.remote.log-frame-size-exceeding", "off") is "off" or "false" or "no";
 
-    /// <summary>Appends an outgoing frame, with the message in place of a ticket. Returns false if it needs more than the room.</summary>
+    /// <summary>Appends an outgoing frame, with the message in place of a ticket. Returns false if it does not fit.</summary>
     public static bool TryAppend(ByteString frame, SendBuffer buffer, long roomBytes)
     {
         if (TakeOutgoing() is not { } message || !RemoteFrame.FindMessage(frame.Memory).Span.SequenceEqual(s_mark))

@@ -25,7 +25,7 @@ internal static class RemoteFrame
         return default;
     }
 
-    /// <summary>Returns the size that a frame with a message would have with another message.</summary>
+    /// <summary>Returns the size of the frame after its message is replaced.</summary>
     public static int GetSize(ReadOnlyMemory<byte> frame, int messageBytes) => GetSize(frame, messageBytes, Path);
 
     /// <summary>Copies a frame without its message, and returns the space for the new message.</summary>

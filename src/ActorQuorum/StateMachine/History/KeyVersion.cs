@@ -12,7 +12,7 @@ internal sealed class KeyVersion : StoredValue
 {
     private const int BatchLength = 64;
 
-    /// <summary>A list of unused objects, linked like a history.</summary>
+    /// <summary>This thread's unused objects, linked through <see cref="_older"/>.</summary>
     [ThreadStatic]
     private static KeyVersion? s_unused;
 

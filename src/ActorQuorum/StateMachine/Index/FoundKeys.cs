@@ -6,8 +6,8 @@ using ActorQuorum.StateMachine.History;
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Remembers the keys that were found in the files of a store with few keys. Such a store has files only for its history, and should be
-/// read as fast as one in memory. A slot is filled once and never replaced, so the collector has no work with it. Any thread can read.
+/// Caches the keys that a small store finds in its index files. A store with few keys still has files if its history is long.
+/// Slots are never replaced, so the cache creates no long-lived garbage. Any thread can read.
 /// </summary>
 internal sealed class FoundKeys
 {
@@ -19,7 +19,7 @@ internal sealed class FoundKeys
     /// <summary>The most that a key takes: its row, its version and its slots.</summary>
     private const int BytesPerKey = 448;
 
-    /// <summary>The keys take at most this part of <c>storage.cache-size</c>, in addition to it.</summary>
+    /// <summary>This cache adds at most an eighth to <c>storage.cache-size</c>.</summary>
     private const int CacheDivisor = 8;
 
     private const int Ways = 4;
@@ -53,7 +53,7 @@ internal sealed class FoundKeys
         return _runs.FindLive(key);
     }
 
-    /// <summary>Each reader gets its own object, because healing moves the value of the object that it was asked for.</summary>
+    /// <summary>Each reader gets its own object, because healing a value changes the location in that object.</summary>
     private static KeyVersion Copy(KeyVersion from)
     {
         var copy = from.Reference is { } reference
@@ -65,6 +65,7 @@ internal sealed class FoundKeys
 
     private KeyVersion? FindAndKeep(ReadOnlySpan<byte> key, ref KeyVersion? slot)
     {
+        // After one missed block, ValueStore.TryReadBlock refuses all others. So an older file cannot supply a stale version.
         var found = _runs.FindLive(key);
         if (found is not null && key.Length + (found.Reference is null ? found.ValueLength : 0) <= MaxRowBytes)
             Interlocked.CompareExchange(ref slot, Copy(found), null);

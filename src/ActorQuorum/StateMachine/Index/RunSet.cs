@@ -23,7 +23,7 @@ internal sealed class RunSet
 
     public ImmutableArray<KeyFile> Files => field.IsDefault ? field = [.. All.OfType<KeyFile>()] : field;
 
-    /// <summary>Use it only for all older runs of an index.</summary>
+    /// <summary>A cache for lookups. Use it only on <see cref="KeyIndexRoot.Older"/>, not on a temporary set.</summary>
     public FoundKeys Found => field ??= new(this);
 
     public bool IsEmpty => All.IsEmpty;
