@@ -88,7 +88,12 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         foreach (var request in _queued.Values.ToArray())
         {
             if (_transfers.Count == MaxTransfers) return;
-            if (disk.Snapshots.Newest is { } newest && newest.Header.Index >= request.MinIndex)
+            if (disk.Snapshots.Newest?.Header.Metadata.Term > request.Term)
+            {
+                // A later leader has added entries while the request waited. The core withdraws only its own requests.
+                _queued.Remove(request.To);
+            }
+            else if (disk.Snapshots.Newest is { } newest && newest.Header.Index >= request.MinIndex)
             {
                 _queued.Remove(request.To);
                 Begin(request.To, request.Term, newest);

@@ -26,6 +26,15 @@ public sealed class SnapshotSendingTests
         _rig.Files.ShouldHaveSingleItem("the snapshot is no longer kept for the transfer").ShouldContain("12");
     }
 
+    [Fact]
+    public void A_request_that_waited_until_a_later_term_is_dropped()
+    {
+        _rig.Tell(new SendSnapshot(Second, Durability.SnapshotRig.Metadata(9).Term - 1, 9));
+        _rig.Take(9);
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        _rig.TakeSent().ShouldBeEmpty();
+    }
+
     /// <summary>Heartbeats share the connection, so they queue behind the chunks.</summary>
     [Fact]
     public void At_most_256_KiB_are_sent_without_an_answer()
