@@ -5,7 +5,7 @@ using Mono.Cecil.Cil;
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>A type in one folder of a project that uses a type in another. The root folder is the empty string.</summary>
-internal sealed record FolderUse(string From, string To, string Example);
+internal sealed record FolderUse(string From, string To, string User, string Used);
 
 /// <summary>Finds which folders of a project use which, from the compiled code. Constants leave no trace there.</summary>
 internal static partial class FolderGraph
@@ -22,7 +22,7 @@ internal static partial class FolderGraph
                 where folders.ContainsKey(user)
                 from used in GetUsedTypes(type).SelectMany(WithArguments).Select(NameOf)
                 where folders.TryGetValue(used, out var folder) && folder != folders[user]
-                select new FolderUse(folders[user], folders[used], $"{user} uses {used}")).DistinctBy(use => (use.From, use.To)),
+                select new FolderUse(folders[user], folders[used], user, used)).Distinct(),
         ];
     }
 

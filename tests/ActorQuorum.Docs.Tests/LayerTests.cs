@@ -34,12 +34,25 @@ public sealed partial class LayerTests
         uses.Where(use => layers.IndexOf(TopOf(use.To)) > layers.IndexOf(TopOf(use.From))).ShouldBeEmpty();
     }
 
+    [Fact]
+    public void Requests_know_the_key_index_only_through_its_interface()
+    {
+        string[] contract = ["IKeyReader", "IKeyIndex", "IndexSlot", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];
+        string[] owners = ["StateMachine", "StateMachine/Watches"];
+
+        FolderGraph.Read("ActorQuorum")
+            .Where(use => use.To == "StateMachine/Index" && !contract.Contains(use.Used.Split('.')[^1]) && !owners.Contains(use.From))
+            .Where(use => TopOf(use.From) is "StateMachine" or "Requests" || use.From is "Node" or "Actors/Routing")
+            .ShouldBeEmpty();
+    }
+
     private static string TopOf(string folder) => folder.Split('/')[0];
 
     /// <summary>Drops the uses by folders that nothing uses, and of folders that use nothing. Only circles keep any.</summary>
     private static List<FolderUse> FindCircles(IEnumerable<FolderUse> all, Func<string, string> getUnit)
     {
-        var uses = all.Select(use => use with { From = getUnit(use.From), To = getUnit(use.To) }).Where(use => use.From != use.To).ToList();
+        var uses = all.DistinctBy(use => (use.From, use.To))
+            .Select(use => use with { From = getUnit(use.From), To = getUnit(use.To) }).Where(use => use.From != use.To).ToList();
         while (uses.Find(use => !uses.Exists(next => next.From == use.To) || !uses.Exists(last => last.To == use.From)) is { } end)
             uses.Remove(end);
         return uses;

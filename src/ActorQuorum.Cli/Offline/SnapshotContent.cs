@@ -30,7 +30,7 @@ internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long 
     private static SnapshotContent ReadWithValueFiles(string path, long sizeBytes)
     {
         using var backup = BackupFile.Read(new LocalFileSystem(), LocalFile.OpenRead(path), path, inlineBytes: 0);
-        return new(backup.Header, backup.Store.Revision, backup.Store.View.Index.Live, sizeBytes, Convert.ToHexStringLower(backup.Hash))
+        return new(backup.Header, backup.Store.Revision, backup.Store.View.Keys.Live, sizeBytes, Convert.ToHexStringLower(backup.Hash))
         {
             ValueDirectory = backup.ValueDirectory,
         };

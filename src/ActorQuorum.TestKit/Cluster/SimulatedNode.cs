@@ -103,7 +103,7 @@ public sealed partial class SimulatedNode
     public IReadOnlyDictionary<string, string> Content => StoredText.ReadContent(Store);
 
     /// <summary>The ids of the leases in the node's store. The node must be running.</summary>
-    public IReadOnlyList<long> Leases => [.. View.Index.Leases.All.Select(lease => lease.Id)];
+    public IReadOnlyList<long> Leases => [.. View.Keys.Leases.All.Select(lease => lease.Id)];
 
     /// <summary>The revision of the node's store. The node must be running.</summary>
     public long Revision => Store.Revision;

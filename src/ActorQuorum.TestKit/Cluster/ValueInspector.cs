@@ -29,7 +29,7 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// <summary>The versions in the published state whose values are in files.</summary>
     public IEnumerable<KeyVersion> Stored => HasDamagedIndex
         ? []
-        : node.Actors!.View.State.View.Index.Versions().Where(version => version.Reference is not null);
+        : node.Actors!.View.State.View.Keys.Versions().Where(version => version.Reference is not null);
 
     /// <summary>Whether a fault has damaged an index file of the published state.</summary>
     public bool HasDamagedIndex => node.Actors!.View.State.View.Index.Older.Files.Any(IsDamaged);
@@ -77,7 +77,7 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (runs.All.Length > IndexPace.MaxRuns) return $"{node.Name} has {runs.All.Length} index files";
         kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
-        var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Index.Sizes.DiskBytes;
+        var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
         return sizeBytes > (2 * usedBytes) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
             : null;
@@ -117,5 +117,5 @@ internal sealed class ValueInspector(SimulatedNode node)
 
     private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
         && (version.ModRevision > view.Compacted
-            || (view.Index.TryFind(version.Key, view.Compacted, out var oldest) && version.IsSame(oldest.Newest)));
+            || (view.Keys.TryFind(version.Key, view.Compacted, out var oldest) && version.IsSame(oldest.Newest)));
 }

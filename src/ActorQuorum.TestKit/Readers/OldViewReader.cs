@@ -46,7 +46,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
     private static byte[] Hash(KeyValueView view, IndexSlot slot)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        new KeyHasher(hash, view.Compacted, view.Revision).AddAll(view.Index.Versions(slot.Key).TakeWhile(next => next.HasKey(slot.Key)));
+        new KeyHasher(hash, view.Compacted, view.Revision).AddAll(view.Keys.Versions(slot.Key).TakeWhile(next => next.HasKey(slot.Key)));
         return hash.GetHashAndReset();
     }
 
@@ -91,7 +91,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
     private void BeginHash(SimulatedNode node, KeyValueView view)
     {
         var expected = new Queue<(IndexSlot Slot, byte[] Hash)>();
-        foreach (var slot in view.Index.Scan(s_keys)) expected.Enqueue((slot, Hash(view, slot)));
+        foreach (var slot in view.Keys.Scan(s_keys)) expected.Enqueue((slot, Hash(view, slot)));
         Later(node, HashNext);
 
         void HashNext()

@@ -43,7 +43,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         snapshots.Commit(head, snapshots.GetTempPath(head.Index), sizeBytes);
     }
 
-    private static bool HasLargeValues(KeyValueStore machine) => machine.View.Index.Versions().Any(value => value.Reference is not null);
+    private static bool HasLargeValues(KeyValueStore machine) => machine.View.Keys.Versions().Any(value => value.Reference is not null);
 
     /// <summary>Both eras can use a linked file, because no file is changed after its node has stopped. A backup is copied.</summary>
     private void Inherit(ValueFiles from, ValueFiles to)

@@ -50,7 +50,7 @@ public sealed partial class QuorumNode
         using (DiskReads.Forbid()) isExpensive = view.IsExpensiveWrite(call.Payload);
 
         // The first estimate also ends at a block of the index that is not cached.
-        if (isExpensive && view.Index.HasFiles)
+        if (isExpensive && view.Keys.HasFiles)
         {
             isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, call.CancellationToken)
                 .ConfigureAwait(false);

@@ -32,7 +32,7 @@ public sealed partial class QuorumNode : IServedNode
 
     string IServedNode.ClusterName => _options.ClusterName;
 
-    int IServedNode.KeyCount => _instance.Actors.View.State.View.Index.Live;
+    int IServedNode.KeyCount => _instance.Actors.View.State.View.Keys.Live;
 
     WatchHub IServedNode.Watches => _instance.Watches;
 

@@ -30,9 +30,9 @@ internal static class ContentDigest
             Add(hash, gap.After);
         }
 
-        new KeyHasher(hash, view.Compacted).AddAll(view.Index.Versions());
+        new KeyHasher(hash, view.Compacted).AddAll(view.Keys.Versions());
 
-        foreach (var lease in view.Index.Leases.All)
+        foreach (var lease in view.Keys.Leases.All)
         {
             Add(hash, lease.Id);
             Add(hash, lease.TtlSeconds);
@@ -56,7 +56,7 @@ internal static class ContentDigest
     /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
     /// </summary>
     /// <remarks><paramref name="onHashed"/> gets the size of each key and version, and can block to slow the work down.</remarks>
-    public static uint Compute(KeyIndexRoot index, long revision, long compacted, Action<long>? onHashed = null)
+    public static uint Compute(IKeyReader index, long revision, long compacted, Action<long>? onHashed = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         new KeyHasher(hash, compacted, revision).AddAll(index.Versions(), onHashed);

@@ -13,7 +13,7 @@ namespace ActorQuorum.StateMachine;
 internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 {
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private readonly IEnumerator<KeyVersion> _keys = view.Index.Versions().GetEnumerator();
+    private readonly IEnumerator<KeyVersion> _keys = view.Keys.Versions().GetEnumerator();
     private readonly IDisposable? _pin = view.Index.Older.Pin();
     private bool _hasFailed;
 
@@ -44,7 +44,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
         Hasher.EndKey();
         _hash.AppendData(view.Auth.Encode());
         var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.Seal;
-        return _hasFailed || (view.WasCompactedSince && !view.Index.HasFiles) ? null : hash;
+        return _hasFailed || (view.WasCompactedSince && !view.Keys.HasFiles) ? null : hash;
     }
 
     public void Dispose()

@@ -1,8 +1,9 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Transactions;
+namespace ActorQuorum.StateMachine;
 
 /// <summary>
 /// A write that runs on another thread, because it is expensive or must read the disk, and so could delay heartbeats. It edits a fork of

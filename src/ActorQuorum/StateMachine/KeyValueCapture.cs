@@ -15,14 +15,14 @@ internal sealed class KeyValueCapture(
     : IStateCapture
 {
     private readonly IStateCapture _keys = beginKeys(
-        new(ChooseFormat(view, writes is not null), view.Level, view.Revision, view.Compacted, view.Index.Live) { Gaps = view.Gaps });
+        new(ChooseFormat(view, writes is not null), view.Level, view.Revision, view.Compacted, view.Keys.Live) { Gaps = view.Gaps });
 
-    private readonly IEnumerator<Lease> _leases = view.Index.Leases.All.GetEnumerator();
+    private readonly IEnumerator<Lease> _leases = view.Keys.Leases.All.GetEnumerator();
     private Action? _onDisposed = onDisposed;
     private IEnumerator<Action<ISnapshotSink>>? _writes;
     private bool _areKeysWritten;
 
-    public bool AllowsReferences => _keys.AllowsReferences || (view.Level >= FeatureLevel.ValueFiles && view.Index.Sizes.DiskBytes > 0);
+    public bool AllowsReferences => _keys.AllowsReferences || (view.Level >= FeatureLevel.ValueFiles && view.Keys.Sizes.DiskBytes > 0);
 
     public long IndexBytes => _keys.IndexBytes;
 

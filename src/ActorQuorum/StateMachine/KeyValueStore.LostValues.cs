@@ -29,31 +29,42 @@ internal sealed partial class KeyValueStore
         (_answerMemory, _omitted) = (_omitted.Memory, (omits ? _answerMemory : null, omits));
     }
 
-    /// <summary>Refuses a write, whether or not this member could apply it. Returns null if the write has already changed keys.</summary>
+    /// <summary>Whether the current command has not changed any key yet.</summary>
+    public bool CanRefuse => _longWrite is null;
+
+    /// <summary>Refuses a write, whether or not this member could apply it. Returns null if <see cref="Continue"/> must finish.</summary>
     /// <param name="index">The log index of the command.</param>
     /// <param name="command">The command. It may have begun, but no background work may be running.</param>
-    public CommandResult? Refuse(long index, ReadOnlyMemory<byte> command)
+    /// <param name="lost">The values that are given up in its place.</param>
+    public CommandResult? Refuse(long index, ReadOnlyMemory<byte> command, IEnumerable<(byte[] Key, long Revision)> lost)
     {
-        if (_longWrite is not null) return null;
-        if (IsUnfinished)
+        var hasBegun = IsUnfinished;
+        (_forked, _retry, BlockingValue, IndexFailure, _earlierLeaseChanges) = (null, null, null, null, _leaseChanges.Count);
+        return FindLosses(lost, losses =>
         {
-            _forked = null;
-            return RefuseBlocked();
-        }
-
-        _refusesWrite = true;
-        var result = Begin(index, command);
-        _refusesWrite = false;
-        return result;
+            _refusesWrite = true;
+            var result = hasBegun ? RefuseBlocked() : Begin(index, command);
+            _refusesWrite = false;
+            if (result is not null) Remove(losses);
+            return result;
+        });
     }
 
-    /// <summary>
-    /// Makes versions unreadable: it deletes the keys that still have them, and compacts the history just far enough. Versions that are
-    /// already unreadable are skipped, so a repetition changes nothing.
-    /// </summary>
-    public void GiveUp(IEnumerable<(byte[] Key, long Revision)> values) => Remove(FindLosses(values, _index.Current, Prepared));
+    /// <summary>Reads index files on the worker thread. Nothing changes before <paramref name="then"/> runs.</summary>
+    private CommandResult? FindLosses(IEnumerable<(byte[] Key, long Revision)> values, Func<Losses, CommandResult?> then)
+    {
+        if (!_index.HasFiles) return then(FindLosses(values, _index, Prepared));
+        Losses losses = default;
+        return Fork(Find, () => then(losses));
 
-    private static Losses FindLosses(IEnumerable<(byte[] Key, long Revision)> values, KeyIndexRoot index, PreparedWrite state)
+        WriteOutcome Find(PreparedWrite state, KeyIndex keys)
+        {
+            losses = FindLosses(values, keys, state);
+            return default;
+        }
+    }
+
+    private static Losses FindLosses(IEnumerable<(byte[] Key, long Revision)> values, KeyIndex index, PreparedWrite state)
     {
         var (oldestKept, current) = (state.Compacted, new List<KeyVersion>());
         foreach (var (key, revision) in values)
@@ -68,6 +79,10 @@ internal sealed partial class KeyValueStore
         return new(current, oldestKept);
     }
 
+    /// <summary>
+    /// Makes versions unreadable: it deletes the keys that still have them, and compacts the history just far enough. Versions that are
+    /// already unreadable are not found, so a repetition changes nothing.
+    /// </summary>
     private void Remove(Losses losses)
     {
         foreach (var version in losses.Current.Distinct<KeyVersion>(StoredValue.Identity)) _index.Delete(version, _revision + 1);
@@ -78,23 +93,12 @@ internal sealed partial class KeyValueStore
     private CommandResult? GiveUp(long index, ReadOnlyMemory<byte> request)
     {
         if (GiveUpCommand.Read(request.Span) is not { } command) return Refusal.MalformedMessage.At(_revision);
-        Losses losses = default;
-        if (_index.HasFiles) return Fork(Find, End);
-        Find(Prepared, _index);
-        return End();
-
-        WriteOutcome Find(PreparedWrite state, KeyIndex keys)
-        {
-            losses = FindLosses(command.Values, keys.Current, state);
-            return default;
-        }
-
-        CommandResult End()
+        return FindLosses(command.Values, losses =>
         {
             Remove(losses);
             _agreedIndex = index;
             return Answer(default);
-        }
+        });
     }
 
     /// <summary>The caller must not mistake an omitted answer for an empty one.</summary>

@@ -60,14 +60,14 @@ internal sealed partial class KeyValueStore
     private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
     {
         if (DeleteRangeFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
-        var count = _index.Current.Count(fields.Interval);
+        var count = _index.Count(fields.Interval);
         if (count == 0) return Answer(default);
 
         // Building a long response would delay the other actors.
         if (_index.HasFiles ? count > MaxDirectDeletes : fields.WantsPrevious && count > DeletesPerStep)
             return Fork(CommandKind.DeleteRange, request);
 
-        return KeyValueAnswer.DeleteRange(_index.Current, fields, count, _answerLimitBytes, _answerMemory) is { } answer
+        return KeyValueAnswer.DeleteRange(_index, fields, count, _answerLimitBytes, _answerMemory) is { } answer
             ? Delete(KeyValueEdits.FindKeys(_index, fields.Interval), count, answer, _index.Leases)
             : Refusal.AnswerTooLarge.At(_revision);
     }
@@ -75,7 +75,7 @@ internal sealed partial class KeyValueStore
     private CommandResult? Txn(ReadOnlyMemory<byte> request)
     {
         if (TxnFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
-        return RequestCost.IsExpensiveWrite(fields, _index.Current)
+        return RequestCost.IsExpensiveWrite(fields, _index)
             ? Fork(CommandKind.Txn, request)
             : Complete(Prepared.Apply(_index, fields));
     }

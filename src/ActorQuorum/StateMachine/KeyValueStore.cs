@@ -94,7 +94,7 @@ internal sealed partial class KeyValueStore
     }
 
     /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
-    public IStateCapture Capture() => Capture(head => new KeyCapture(head, View.Index.Versions()));
+    public IStateCapture Capture() => Capture(head => new KeyCapture(head, View.Keys.Versions()));
 
     /// <summary>Captures the state for the node's own snapshot. If the index has files, call <see cref="SealIndex"/> first.</summary>
     public IStateCapture CaptureOwn() =>
@@ -209,14 +209,17 @@ internal sealed partial class KeyValueStore
 
     private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)
     {
+        // A write can only be blocked after it has passed the checks below.
+        if (_refusesWrite && kind is CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process)
+            return Refusal.ValueLost.At(_revision);
         if (!_auth.IsEnabled) return ExecutePermitted(index, kind, request);
         try
         {
             // The permission to use a lease depends on its keys.
-            using var reads = DiskReads.Forbid(!_refusesWrite);
-            if (AccessRules.Check(_auth, caller, kind, request, _index.Current) is { } refusal) return refusal.At(_revision);
+            using var reads = DiskReads.Forbid(true);
+            if (AccessRules.Check(_auth, caller, kind, request, _index) is { } refusal) return refusal.At(_revision);
         }
-        catch (ValueUnavailableException) when (!_refusesWrite)
+        catch (ValueUnavailableException)
         {
             return ForkAccessCheck(_auth, caller, index, kind, request);
         }
@@ -225,7 +228,7 @@ internal sealed partial class KeyValueStore
     }
 
     private CommandResult? ForkAccessCheck(AuthState auth, Caller caller, long index, CommandKind kind, ReadOnlyMemory<byte> request) =>
-        Fork((_, fork) => new(AccessRules.Check(auth, caller, kind, request, fork.Current)), () => ExecutePermitted(index, kind, request));
+        Fork((_, fork) => new(AccessRules.Check(auth, caller, kind, request, fork)), () => ExecutePermitted(index, kind, request));
 
     private CommandResult? ExecutePermitted(long index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
@@ -237,8 +240,7 @@ internal sealed partial class KeyValueStore
         var written = _index.VersionsWritten;
         var result = kind switch
         {
-            CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process =>
-                _refusesWrite ? Refusal.ValueLost.At(_revision) : Write(index, kind, request),
+            CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process => Write(index, kind, request),
             CommandKind.Compact => Compact(request),
             CommandKind.LeaseGrant => Grant(request),
             CommandKind.LeaseRevoke => Revoke(request),

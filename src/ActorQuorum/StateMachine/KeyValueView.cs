@@ -25,7 +25,10 @@ internal sealed class KeyValueView(
     /// <summary>Whether the store has been compacted since the view was created. If so, old versions may be missing.</summary>
     public bool WasCompactedSince => compacted.Value != Compacted;
 
-    public KeyIndexRoot Index { get; } = index;
+    public IKeyReader Keys { get; } = index;
+
+    /// <summary>The same keys with their files, for snapshots and for the upkeep of the index.</summary>
+    public KeyIndexRoot Index => (KeyIndexRoot)Keys;
 
     public long Revision { get; } = revision;
 
@@ -54,7 +57,7 @@ internal sealed class KeyValueView(
             return Refusal.UnknownCommand.At(Revision);
         }
 
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Index) is { } refusal)
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Keys) is { } refusal)
         {
             return refusal.At(Revision);
         }
@@ -69,7 +72,7 @@ internal sealed class KeyValueView(
             CommandKind.Range => Range(request),
             CommandKind.Txn => Txn(request),
             CommandKind.LeaseKeys => GetLeaseKeys(request),
-            CommandKind.Leases => ToResult(LeaseAnswers.EncodeIds(Index.Leases, memory)),
+            CommandKind.Leases => ToResult(LeaseAnswers.EncodeIds(Keys.Leases, memory)),
             CommandKind.LeaseAccess => Answer(default),
             CommandKind.Alarm => ListAlarms(request),
             CommandKind.HashKV => Hash(request, onHashed),
@@ -79,12 +82,12 @@ internal sealed class KeyValueView(
 
     /// <summary>Whether a query may take too long for a thread that is shared with other work.</summary>
     public bool IsExpensive(ReadOnlyMemory<byte> query) =>
-        Command.TryDecode(query, out var kind, out var request, out _) && RequestCost.IsExpensiveRead(kind, request, Index, Revision);
+        Command.TryDecode(query, out var kind, out var request, out _) && RequestCost.IsExpensiveRead(kind, request, Keys, Revision);
 
     /// <summary>Whether a command would noticeably delay the commands after it.</summary>
     public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
-        && TxnFields.Read(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Index);
+        && TxnFields.Read(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Keys);
 
     /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
     public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
@@ -94,8 +97,8 @@ internal sealed class KeyValueView(
         using var files = Index.Older.Pin();
 
         // Check the permissions first, because the estimate reveals how many keys a range has.
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Index) is { } refusal) return refusal.At(Revision);
-        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Index, Revision, QuotaBytes);
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } refusal) return refusal.At(Revision);
+        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Keys, Revision, QuotaBytes);
         return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
     }
 
@@ -111,13 +114,13 @@ internal sealed class KeyValueView(
             return Refusal.FutureRevision.At(Revision);
         }
 
-        var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? KeyIndexRoot.Newest : fields.Revision;
+        var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? IKeyReader.Newest : fields.Revision;
         if (readRevision < compacted.Value || Gaps.Contains(readRevision))
         {
             return Refusal.Compacted.At(Revision);
         }
 
-        var result = RangeAnswer.Encode(Index, fields, readRevision, answerLimitBytes, memory);
+        var result = RangeAnswer.Encode(Keys, fields, readRevision, answerLimitBytes, memory);
 
         // Check again, because a compaction during the read may have dropped versions.
         return readRevision < compacted.Value ? Refusal.Compacted.At(Revision)
@@ -137,12 +140,12 @@ internal sealed class KeyValueView(
             return Refusal.UnknownCommand.At(Revision);
         }
 
-        if (TxnPath.Choose(txn, Index, Revision, compacted.Value, Gaps, out var path) is { } pathRefusal)
+        if (TxnPath.Choose(txn, Keys, Revision, compacted.Value, Gaps, out var path) is { } pathRefusal)
         {
             return pathRefusal.At(Revision);
         }
 
-        using var run = new TxnRun(Index, Revision, answerLimitBytes, memory);
+        using var run = new TxnRun(Keys, Revision, answerLimitBytes, memory);
         var answer = run.Execute(txn, path);
 
         // Check again, because a compaction during the read may have dropped versions.
@@ -172,10 +175,10 @@ internal sealed class KeyValueView(
 
         while (compacted.Value is var oldest && readRevision >= oldest && !Gaps.Contains(readRevision))
         {
-            var hash = ContentDigest.Compute(Index, readRevision, oldest, onHashed);
+            var hash = ContentDigest.Compute(Keys, readRevision, oldest, onHashed);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
-            if (compacted.Value == oldest || Index.HasFiles)
+            if (compacted.Value == oldest || Keys.HasFiles)
             {
                 return Answer(new HashKVResponse { Hash = hash, CompactRevision = oldest, HashRevision = readRevision }.ToByteArray());
             }
@@ -186,7 +189,7 @@ internal sealed class KeyValueView(
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
         LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
-        : Index.Leases.Find(fields.Id) is { } lease
+        : Keys.Leases.Find(fields.Id) is { } lease
             ? ToResult(LeaseAnswers.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
         : Refusal.NoSuchLease.At(Revision);
 

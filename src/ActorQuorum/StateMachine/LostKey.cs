@@ -62,7 +62,7 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
     {
         try
         {
-            return view.Index.TryFind(version.Key, revision, out var found) && version.IsSame(found.Newest)
+            return view.Keys.TryFind(version.Key, revision, out var found) && version.IsSame(found.Newest)
                 && found.Newest.Reference?.Location == version.Reference?.Location;
         }
         catch (ValueUnavailableException)

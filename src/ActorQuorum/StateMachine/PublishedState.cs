@@ -22,10 +22,10 @@ internal sealed record PublishedState(
 
     /// <summary>The approximate memory usage.</summary>
     public long MemoryBytes =>
-        SizeBytes + UncountedBytes - View.Index.Sizes.TotalBytes + View.Index.TreeBytes.Keys + View.Index.Older.MemoryBytes;
+        SizeBytes + UncountedBytes - View.Keys.Sizes.TotalBytes + View.Index.TreeBytes.Keys + View.Index.Older.MemoryBytes;
 
     /// <summary>The size of the whole store: its keys and its values on the disk, including old versions.</summary>
-    public long StoreBytes => SizeBytes + UncountedBytes + View.Index.Sizes.DiskBytes;
+    public long StoreBytes => SizeBytes + UncountedBytes + View.Keys.Sizes.DiskBytes;
 
     /// <summary>The disk space that the store needs. The index counts twice, because it is rewritten next to its old files.</summary>
     public long FootprintBytes => StoreBytes + SizeBytes + UncountedBytes;
@@ -35,5 +35,5 @@ internal sealed record PublishedState(
     /// not keep the store from accepting one.
     /// </summary>
     public long PinnedBytes =>
-        View.Compacted == View.Revision && !IsFreeing ? View.Index.Sizes.TotalBytes - View.Index.Sizes.LatestBytes : 0;
+        View.Compacted == View.Revision && !IsFreeing ? View.Keys.Sizes.TotalBytes - View.Keys.Sizes.LatestBytes : 0;
 }

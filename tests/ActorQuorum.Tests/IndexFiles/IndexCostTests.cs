@@ -83,6 +83,19 @@ public sealed class IndexCostTests
         (_rig.BytesReadWhileApplying, _rig.Get(ValueRig.Key(77)), ReadPage().Count).ShouldBe((0, null, Keys - 1));
     }
 
+    [Fact]
+    public void Refusing_a_write_reads_the_files_on_another_thread()
+    {
+        var (lost, store, revision) = (_rig.Find(ValueRig.Key(77)), _rig.Store, _rig.Store.Revision);
+
+        _rig.CountReadBytes(() => store.Refuse(_rig.Index + 1, StoredText.Put("a", "v"), [(lost.Key, lost.ModRevision)]).ShouldBeNull())
+            .ShouldBe(0);
+        store.BackgroundWork!();
+        _rig.CountReadBytes(() => store.Continue().ShouldBe(Refusal.ValueLost.At(revision))).ShouldBe(0);
+
+        (_rig.Get("a"), _rig.Get(ValueRig.Key(77))).ShouldBe((null, null));
+    }
+
     [Theory]
     [InlineData(1, false)]
     [InlineData(2, true)]

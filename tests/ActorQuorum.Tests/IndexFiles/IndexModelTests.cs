@@ -3,8 +3,8 @@ using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.Tests.IndexFiles;
 
-/// <summary>Every kind of <see cref="IKeyRun"/> answers like a plain list of the changes.</summary>
-public sealed class KeyRunTests
+/// <summary>An index and its views, with every kind of <see cref="IKeyRun"/>, answer like a plain list of the changes.</summary>
+public sealed class IndexModelTests
 {
     private const int Keys = 1200;
 
@@ -50,6 +50,11 @@ public sealed class KeyRunTests
         void Compare()
         {
             var root = index.Freeze();
+            index.Put(Key(7), default, root.Revision + 1);
+            if (index.TryFind(Key(live.First()), out var undone)) index.Delete(undone.Newest, root.Revision + 1);
+            CompareRange(root, [0], [0], IKeyReader.Newest);
+            index.Revert(root);
+            (index.Live, index.Sizes).ShouldBe((live.Count, root.Sizes));
             root.Versions().Select(Describe)
                 .SequenceEqual(_changes.OrderBy(change => change.Key, StringComparer.Ordinal).ThenBy(change => -change.Revision))
                 .ShouldBeTrue();
@@ -57,9 +62,9 @@ public sealed class KeyRunTests
                 .SequenceEqual(_changes.Where(change => change.Revision >= 700 && change.Revision <= root.History.Start)
                     .Select(change => (change.Key, change.Revision)))
                 .ShouldBeTrue();
-            foreach (var revision in (long[])[KeyIndexRoot.Newest, root.Revision - 30, 1 + random.NextInt64(root.Revision)])
+            foreach (var revision in (long[])[IKeyReader.Newest, root.Revision - 30, 1 + random.NextInt64(root.Revision)])
             {
-                CompareRange(root, [0], [0], revision);
+                CompareRange(index, [0], [0], revision);
                 CompareRange(root, Key(random.Next(Keys / 2)), Key(random.Next(Keys)), revision);
             }
         }
@@ -68,7 +73,7 @@ public sealed class KeyRunTests
     private static (string, long, bool) Describe(KeyVersion version) =>
         (Convert.ToHexString(version.Key), version.ModRevision, version.IsLive);
 
-    private void CompareRange(KeyIndexRoot root, byte[] start, byte[] end, long revision)
+    private void CompareRange(IKeyReader root, byte[] start, byte[] end, long revision)
     {
         var interval = StateMachine.Keys.Interval(start, end);
         var newest = _changes.Where(change => change.Revision <= revision).GroupBy(change => change.Key, (_, changes) => changes.Last())
@@ -77,8 +82,8 @@ public sealed class KeyRunTests
         List<(string, long, bool)> scanned = [];
         foreach (var slot in root.Scan(interval, revision)) scanned.Add(Describe(slot.Newest));
         scanned.SequenceEqual(newest.Where(change => change.IsLive)).ShouldBeTrue();
-        if (revision == KeyIndexRoot.Newest) root.Count(interval).ShouldBe(scanned.Count);
-        else if (root.Revision - revision <= root.Count(interval)) root.TryCount(interval, revision).ShouldBe(scanned.Count);
+        if (revision == IKeyReader.Newest) root.Count(interval).ShouldBe(scanned.Count);
+        else if (_changes[^1].Revision - revision <= root.Count(interval)) root.TryCount(interval, revision).ShouldBe(scanned.Count);
         newest.Count(change =>
             root.TryFind(Convert.FromHexString(change.Key), revision, out var found) ? Describe(found.Newest) != change : change.IsLive)
             .ShouldBe(0);

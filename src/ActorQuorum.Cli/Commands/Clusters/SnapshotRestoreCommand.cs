@@ -157,7 +157,7 @@ internal sealed class SnapshotRestoreCommand
 
         Print($"""
             Restored {options.Name} to {options.DataDirectory} from a snapshot of etcd at revision {view.Revision}.
-            Keys: {view.Index.Live}. Leases: {view.Index.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
+            Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
             Authentication is {(view.Auth.IsEnabled ? "enabled" : "disabled")}.
             """);
         if (restore.Change.Bump > 0) Print($"It continues at revision {snapshot.Store.Revision}.");

@@ -39,6 +39,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private bool _isPaced;
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
+    private bool _isRefusingAlone;
     private IDiskThread? _worker;
     private bool _isWorkerBusy;
     private long _appliedIndex = node.View.State.AppliedIndex;
@@ -131,7 +132,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             ImmutableArray<Entry> later = [.. _toApply.SelectMany(entries => entries).Where(entry => entry.Index > metadata.Index)];
             _toApply.Clear();
             if (!later.IsEmpty) _toApply.Enqueue(later);
-            (_nextEntryOffset, _isCommandUnfinished, _hasSkippedEntries) = (0, false, true);
+            (_nextEntryOffset, _isCommandUnfinished, _isRefusingAlone, _hasSkippedEntries) = (0, false, false, true);
             (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
             _giveUps.OnInstalled();
             SetBlocking(null);
@@ -196,13 +197,23 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             return _store.Continue();
         }
 
-        context.Election.Tell(new EntryUnusable(entry.Index));
-        snapshots.Need(_refusedIndex = entry.Index);
-        var refusal = _store.RefuseBlocked();
-        if (consent is not { } value) return refusal;
-        _store.GiveUp([value]);
+        _isRefusingAlone = true;
+        if (consent is not { } value) return _store.RefuseBlocked();
         _giveUps.LogRefusal(entry.Index);
-        return refusal;
+        return Refuse(entry, [value]);
+    }
+
+    private CommandResult? Refuse(Entry entry, ImmutableArray<(byte[] Key, long Revision)> lost)
+    {
+        SetBlocking(null);
+        return _store.Refuse(entry.Index, entry.Payload, lost);
+    }
+
+    private void OnRefusedAlone(long index)
+    {
+        _isRefusingAlone = false;
+        context.Election.Tell(new EntryUnusable(index));
+        snapshots.Need(_refusedIndex = index);
     }
 
     private void ApplySlice()
@@ -231,12 +242,12 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         CommandResult? result = null;
         if (entry.Kind == EntryKind.Command)
         {
-            if (_giveUps.Find(entry.Index) is { } giveUp) result = _giveUps.Refuse(entry, giveUp);
-            result ??= _isCommandUnfinished
-                ? ContinueCommand(entry)
+            result = _giveUps.Take(entry.Index) is { } giveUp ? Refuse(entry, giveUp.Values)
+                : _isCommandUnfinished ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
             _isCommandUnfinished = result is null;
             if (result is null) return false;
+            if (_isRefusingAlone) OnRefusedAlone(entry.Index);
             if (_store.Values?.Blocking is not null) SetBlocking(null);
             answerBytes += result.Payload.Length;
             _giveUps.OnApplied(entry);

@@ -47,14 +47,12 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
         return null;
     }
 
-    /// <summary>Refuses the entry that a committed command names, and gives up the values. Returns null if it is too late.</summary>
-    public CommandResult? Refuse(Entry entry, LoggedGiveUp logged)
+    /// <summary>Returns the command that refuses an entry, once. Returns null if there is none, or if it is too late.</summary>
+    public GiveUpCommand? Take(long index)
     {
-        if (node.Store.Refuse(entry.Index, entry.Payload) is not { } result) return null;
-        _carriedOut.Add(logged.Index);
-        node.Store.GiveUp(logged.Command.Values);
-        LogRefusal(entry.Index);
-        return result;
+        if (Find(index) is not { } logged || !node.Store.CanRefuse || !_carriedOut.Add(logged.Index)) return null;
+        LogRefusal(index);
+        return logged.Command;
     }
 
     /// <summary>Returns the lost value of a blocked command if <c>aq recover</c> has given up its key.</summary>

@@ -33,7 +33,7 @@ internal sealed class IndexPace(ActorHost context, Replica node, SnapshotTrigger
     private string? _loggedFailure;
 
     /// <summary>A follower with a damaged index must not get past the snapshot that it has asked for.</summary>
-    public bool MustWait => node.View.State.View.Index.HasFiles
+    public bool MustWait => node.View.State.View.Keys.HasFiles
         && ((_pausedUntil is { } until && context.Now + s_minPause < until)
             || (snapshots.IsCapturing && node.Store.IndexFullness >= MaxFullness)
             || (node.IsIndexDamaged && node.View.Core.Leader != node.Self && !node.ReportsDamagedIndex(node.View.Core.Leader)));

@@ -38,7 +38,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private long _neededIndex;
 
     /// <summary>Whether the newest snapshot still contains values that are now in files, or refers to their old locations.</summary>
-    private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Index.Sizes.DiskBytes > 0;
+    private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Keys.Sizes.DiskBytes > 0;
     private long _capturedBytes = node.View.State.StoreBytes;
 
     /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
@@ -124,8 +124,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         WaitsForRest = !node.Store.IsIndexAtRest;
         if (WaitsForRest) return false;
         var state = node.View.State;
-        if (!state.View.Index.HasFiles)
-            node.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", node.Name, state.View.Index.Live);
+        if (!state.View.Keys.HasFiles)
+            node.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", node.Name, state.View.Keys.Live);
         node.Store.SealIndex();
         node.View.State = node.Store.Publish(state.AppliedIndex, state.AppliedTerm);
         node.Store.Announce();

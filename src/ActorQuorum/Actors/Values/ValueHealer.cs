@@ -259,7 +259,7 @@ internal sealed class ValueDonor(ActorHost context, Replica node, UpkeepDisk dis
     {
         try
         {
-            if (!view.Index.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
+            if (!view.Keys.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
                 return new(default, IsCompacted: view.Revision >= wanted.Revision);
             return new(found.Newest.Read(keeps: false)[Math.Min(wanted.Offset, found.Newest.ValueLength)..], IsCompacted: false);
         }

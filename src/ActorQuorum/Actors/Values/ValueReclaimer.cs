@@ -68,7 +68,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
                 IsUrgent = IsShort,
                 SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + disk.IndexPieceBytes : 0,
             };
-            if (node.View.State.View.Index.HasFiles) (Wanted, _pass) = (_pass, null);
+            if (node.View.State.View.Keys.HasFiles) (Wanted, _pass) = (_pass, null);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// <summary>A pass begins when the garbage is half as large as the values in use, or sooner if the disk is nearly full.</summary>
     private bool IsWorthAPass(List<ValueFile> files)
     {
-        var usedBytes = node.View.State.View.Index.Sizes.DiskBytes - values.New.SizeBytes;
+        var usedBytes = node.View.State.View.Keys.Sizes.DiskBytes - values.New.SizeBytes;
         var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
         return garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) || HasManySmall(files);
     }

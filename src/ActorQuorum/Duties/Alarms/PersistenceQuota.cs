@@ -20,7 +20,7 @@ internal static class PersistenceQuota
     /// <summary>Refuses a command that adds data below <see cref="KeyRoot"/>. It is decoded only while space is short.</summary>
     public static Hold? Admit(ReadOnlyMemory<byte> command, PublishedState state, bool isDiskLow)
     {
-        var index = state.View.Index;
+        var index = state.View.Keys;
         var (liveBytes, limitBytes) = (index.Sizes.LatestBytes, state.QuotaBytes / 100 * SharePercent);
         var isWithinMemory = liveBytes < limitBytes || !state.CountsAllKeys;
         var setting = isWithinMemory ? "storage.disk-quota" : "storage.quota";
@@ -32,7 +32,7 @@ internal static class PersistenceQuota
         return new(QuorumError.NoSpace, reason, CanWait: false);
     }
 
-    private static bool Grows(ReadOnlyMemory<byte> command, KeyIndexRoot index) =>
+    private static bool Grows(ReadOnlyMemory<byte> command, IKeyReader index) =>
         Command.TryDecode(command, out var kind, out var request) && request.Span.IndexOf(KeyRoot) >= 0 && kind switch
         {
             CommandKind.Put => PutGrows(request, index),
@@ -40,7 +40,7 @@ internal static class PersistenceQuota
             _ => false,
         };
 
-    private static bool Grows(ReadOnlySpan<TxnOperation> operations, KeyIndexRoot index)
+    private static bool Grows(ReadOnlySpan<TxnOperation> operations, IKeyReader index)
     {
         foreach (ref readonly var operation in operations)
         {
@@ -52,10 +52,10 @@ internal static class PersistenceQuota
     }
 
     /// <summary>A put that shortens a value passes, because the journal deletes part of an atomic write in this way.</summary>
-    private static bool PutGrows(ReadOnlyMemory<byte> request, KeyIndexRoot index) =>
+    private static bool PutGrows(ReadOnlyMemory<byte> request, IKeyReader index) =>
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(KeyRoot)
         && !(put.Value.Length < DiskReads.TryWithout((index, put.Key), Find)?.ValueLength);
 
-    private static KeyVersion Find((KeyIndexRoot Index, ReadOnlyMemory<byte> Key) search) =>
+    private static KeyVersion Find((IKeyReader Index, ReadOnlyMemory<byte> Key) search) =>
         search.Index.TryFind(search.Key.Span, out var found) ? found.Newest : null!;
 }

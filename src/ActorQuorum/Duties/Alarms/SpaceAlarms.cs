@@ -82,12 +82,12 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
         if (PersistenceQuota.Admit(request.Payload, state, _node.Disk is { IsNearReserve: true }) is { } hold) return hold;
-        if (state.View.Index.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
+        if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
         if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
-            return state.View.Index.HasFiles ? AdmitDelete(request.Payload, state.View.Index) : null;
+            return state.View.Keys.HasFiles ? AdmitDelete(request.Payload, state.View.Keys) : null;
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
@@ -102,7 +102,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     }
 
     /// <summary>A huge delete writes its tombstones to an index file. Without room for that, it would block all later commands.</summary>
-    private Hold? AdmitDelete(ReadOnlyMemory<byte> command, KeyIndexRoot index)
+    private Hold? AdmitDelete(ReadOnlyMemory<byte> command, IKeyReader index)
     {
         if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;
         if (DeleteRangeFields.Read(request, out var delete) is not null) return null;

@@ -13,12 +13,12 @@ internal struct AccessRules
 {
     private readonly AuthState _auth;
     private readonly AuthUser _user;
-    private readonly KeyIndexRoot _index;
+    private readonly IKeyReader _index;
 
     /// <summary>The leases already checked for this request. A transaction can contain many puts with the same lease.</summary>
     private HashSet<long>? _checkedLeases;
 
-    private AccessRules(AuthState auth, AuthUser user, KeyIndexRoot index)
+    private AccessRules(AuthState auth, AuthUser user, IKeyReader index)
     {
         _auth = auth;
         _user = user;
@@ -27,7 +27,7 @@ internal struct AccessRules
 
     /// <summary>Checks a command or query.</summary>
     /// <returns>The refusal, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
-    public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, KeyIndexRoot index)
+    public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
         if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
         if (auth.FindUser(caller, out var user) is { } refusal) return refusal;
@@ -112,7 +112,7 @@ internal struct AccessRules
     private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
         _index.Leases.Find(leaseId) is not { } lease || AreKeysPermitted(access, lease, _index);
 
-    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, KeyIndexRoot index) =>
+    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, IKeyReader index) =>
         _auth.Permits(_user, access, from => index.FindLeaseKey(lease, from));
 
     private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)

@@ -97,7 +97,7 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
         return rows.MoveNext() ? (int)rows.Current.Fields.Signed() : NetKeys;
     }
 
-    public IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from) => Read(_heads, from, KeyIndexRoot.Newest, keeps: true);
+    public IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from) => Read(_heads, from, IKeyReader.Newest, keeps: true);
 
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from, long revision) => _others.Root.Length == 0
         ? Read(_heads, from, revision, keeps: false)

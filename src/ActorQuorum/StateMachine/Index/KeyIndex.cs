@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
@@ -7,7 +8,7 @@ namespace ActorQuorum.StateMachine.Index;
 /// index has only the tree. A frozen root keeps its view, and a node is copied at most once between two freezes. Only one thread may edit
 /// the index. An edit that cannot read an index file throws, and changes nothing.
 /// </summary>
-internal sealed class KeyIndex
+internal sealed class KeyIndex : IKeyIndex
 {
     private IndexNode _root = new IndexLeaf(edition: 0);
     private long _edition;
@@ -64,6 +65,25 @@ internal sealed class KeyIndex
     /// <summary>The leases. Edits keep each lease's set of attached keys up to date.</summary>
     public LeaseTable Leases { get; set; } = LeaseTable.Empty;
 
+    public int Live => _live;
+
+    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => Current.TryFind(key, out found);
+
+    public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) => Current.TryFind(key, revision, out found);
+
+    public int Count(KeyInterval interval) => Current.Count(interval);
+
+    public int? TryCount(KeyInterval interval, long revision) => Current.TryCount(interval, revision);
+
+    public LiveKeys Scan(KeyInterval interval, long revision = IKeyReader.Newest) => Current.Scan(interval, revision);
+
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = IKeyReader.Newest) =>
+        Current.Versions(from, revision);
+
+    public byte[]? FindLeaseKey(Lease lease, byte[] from) => Current.FindLeaseKey(lease, from);
+
+    IKeyReader IKeyIndex.Freeze() => Freeze();
+
     /// <summary>Returns the current index as a root that never changes. Later edits copy its nodes.</summary>
     public KeyIndexRoot Freeze()
     {
@@ -73,10 +93,9 @@ internal sealed class KeyIndex
         return Current with { HidesLaterPuts = HasFiles && _parent.Node is null };
     }
 
-    /// <summary>
-    /// Rolls the index back to a root returned by <see cref="Freeze"/>. All edits since then must belong to the revision in progress.
-    /// </summary>
-    public void Revert(KeyIndexRoot frozen)
+    public void Revert(IKeyReader frozen) => Revert((KeyIndexRoot)frozen);
+
+    private void Revert(KeyIndexRoot frozen)
     {
         (_root, _live, Leases, Sizes) = (frozen.Node, frozen.Live, frozen.Leases, frozen.Sizes);
         (Older, _treeBytes) = (frozen.Older, frozen.TreeBytes);
@@ -102,12 +121,9 @@ internal sealed class KeyIndex
         Unwritten.AddRange(fork.Unwritten);
     }
 
-    /// <summary>Adds a version of a key. Mark it as final only outside a fork, and only if it will not be reverted.</summary>
-    /// <returns>The previous version, or null if there is none.</returns>
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
         Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
-    /// <summary>Adds a version of a live key that shares the value of its predecessor.</summary>
     public void KeepValue(KeyVersion current, long revision, long lease) => Apply(Sizes.BelongsOnDisk(current)
         ? new(current.Key, revision, _edition, Older) { KeepsValue = true, Lease = lease, Previous = current }
         : new(current.Key, revision, _edition, Older) { Value = current.Value, Lease = lease, Previous = current });
@@ -115,7 +131,6 @@ internal sealed class KeyIndex
     /// <summary>Deletes a live key by adding a tombstone.</summary>
     public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new(key, revision, _edition, Older) { IsDelete = true });
 
-    /// <summary>Deletes a key whose newest version is known.</summary>
     public void Delete(KeyVersion current, long revision) =>
         Apply(new(current.Key, revision, _edition, Older) { IsDelete = true, Previous = current });
 

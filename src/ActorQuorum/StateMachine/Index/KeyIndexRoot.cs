@@ -10,10 +10,9 @@ namespace ActorQuorum.StateMachine.Index;
 /// <param name="Live">The number of live keys.</param>
 /// <param name="Leases">The leases and their keys.</param>
 /// <param name="Sizes">The memory usage of the keys.</param>
-internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTable Leases, KeySizes Sizes)
+internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTable Leases, KeySizes Sizes) : IKeyReader
 {
-    /// <summary>A sentinel revision that selects the newest version of each key.</summary>
-    public const long Newest = long.MaxValue;
+    private const long Newest = IKeyReader.Newest;
 
     /// <summary>Lower than any compacted revision.</summary>
     public const long Unmeasured = CompactedRevision.None - 1;
@@ -34,7 +33,6 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
 
     public StoredBytes TreeBytes { get; init; }
 
-    /// <summary>Whether reads can need index files.</summary>
     public bool HasFiles => !Older.IsEmpty;
 
     /// <summary>Whether later puts can appear in the tree.</summary>
@@ -48,13 +46,11 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     [return: NotNullIfNotNull(nameof(newest))]
     public KeyVersion? See(KeyVersion? newest) => HidesLaterPuts ? newest?.At(Revision) : newest;
 
-    /// <summary>Finds a key as it was at <paramref name="revision"/>. Returns false if it did not exist then.</summary>
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) =>
         revision == Newest
             ? TryFind(key, out found)
             : IsFound(See(Node.Find(key))?.At(revision) ?? Older.Find(key, revision), out found);
 
-    /// <summary>Counts the live keys in <paramref name="interval"/> without visiting them.</summary>
     public int Count(KeyInterval interval)
     {
         if (interval.IsSingle) return TryFind(interval.Start.Span, out _) ? 1 : 0;
@@ -62,10 +58,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         return Math.Max(0, end - CountBelow(interval.Start.Span));
     }
 
-    /// <summary>
-    /// Counts the keys at an old revision by undoing the later changes. Returns null if there are more changes than keys. No revision
-    /// may be in progress.
-    /// </summary>
+    /// <summary>Undoes the later changes, unless there are more changes than keys.</summary>
     public int? TryCount(KeyInterval interval, long revision)
     {
         var count = Count(interval);
@@ -80,13 +73,11 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         return count;
     }
 
-    /// <summary>The keys of <paramref name="interval"/> that were live at <paramref name="revision"/>, in ascending order.</summary>
     public LiveKeys Scan(KeyInterval interval, long revision = Newest) =>
         !HasFiles ? new(this, interval, revision)
         : interval.IsSingle ? new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : [])
         : new(revision == Newest ? Runs.ScanNewest(interval) : Runs.ScanAt(interval, revision));
 
-    /// <inheritdoc cref="IKeyRun.Versions"/>
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) =>
         HasFiles ? Runs.Versions(from, revision) : new MemoryRun(this).Versions(from, revision);
 
@@ -94,7 +85,6 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null) =>
         lease.KeyCount == 0 ? [] : Runs.CheckLeaseKeys(lease.Id, from ?? []).OfType<KeyVersion>().Take(lease.KeyCount);
 
-    /// <summary>Returns the first key of a lease at or after a key, or null.</summary>
     public byte[]? FindLeaseKey(Lease lease, byte[] from) =>
         HasFiles ? GetLeaseKeys(lease, from).FirstOrDefault()?.Key : Leases.ListRecent(lease.Id, from).FirstOrDefault().Key;
 

@@ -48,7 +48,7 @@ internal ref struct LiveKeys
     /// <summary>The number of newer versions and tombstones skipped while scanning an old revision.</summary>
     public long SkippedVersions { get; private set; }
 
-    private readonly bool IsNewest => _revision == KeyIndexRoot.Newest;
+    private readonly bool IsNewest => _revision == IKeyReader.Newest;
 
     public readonly LiveKeys GetEnumerator() => this;
 

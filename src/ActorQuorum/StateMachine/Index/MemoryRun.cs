@@ -18,7 +18,7 @@ internal sealed class MemoryRun(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pe
 
     public StoredBytes Bytes => _root.TreeBytes;
 
-    public KeyVersion? FindHead(ReadOnlySpan<byte> key) => Find(key, KeyIndexRoot.Newest) is { } newest && IsHead(newest) ? newest : null;
+    public KeyVersion? FindHead(ReadOnlySpan<byte> key) => Find(key, IKeyReader.Newest) is { } newest && IsHead(newest) ? newest : null;
 
     public KeyVersion? Find(ReadOnlySpan<byte> key, long revision) => _root.See(_root.Node.Find(key))?.At(revision);
 

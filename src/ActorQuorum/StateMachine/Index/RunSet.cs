@@ -80,7 +80,7 @@ internal sealed class RunSet
     }
 
     /// <inheritdoc cref="IKeyRun.Versions"/>
-    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = KeyIndexRoot.Newest) =>
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = IKeyReader.Newest) =>
         SortedMerge.Read(All.Select(run => run.Versions(from, revision)), SortedMerge.ByKey);
 
     /// <inheritdoc cref="IKeyRun.Changes"/>

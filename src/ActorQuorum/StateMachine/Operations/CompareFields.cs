@@ -95,7 +95,7 @@ internal struct CompareFields : IWireFields
     /// Whether the comparison is true for every key in the interval. If there are no keys, a numeric target counts as zero and a
     /// value comparison is false.
     /// </summary>
-    public readonly bool Holds(KeyIndexRoot index)
+    public readonly bool Holds(IKeyReader index)
     {
         if (Interval.IsSingle)
         {

@@ -38,7 +38,7 @@ internal static class KeyValueAnswer
 
     /// <summary>Encodes the response to a delete that has not been applied yet. Returns null if it would be too large.</summary>
     public static EncodedAnswer? DeleteRange(
-        KeyIndexRoot root, in DeleteRangeFields fields, int deleted, long sizeLimitBytes, MemoryBudget? memory)
+        IKeyReader root, in DeleteRangeFields fields, int deleted, long sizeLimitBytes, MemoryBudget? memory)
     {
         var size = 0L;
         using var sizing = fields.WantsPrevious ? root.Scan(fields.Interval) : default;
@@ -85,7 +85,7 @@ internal static class KeyValueAnswer
     /// Encodes the first <paramref name="selected"/> keys of a range, in key order. Returns null if the response would be too large.
     /// </summary>
     public static EncodedAnswer? Range(
-        KeyIndexRoot root, in RangeFields fields, long revision, int selected, int count, long sizeLimitBytes, MemoryBudget? memory)
+        IKeyReader root, in RangeFields fields, long revision, int selected, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
         var hasMore = selected < count && !fields.CountOnly;
         var size = GetTrailerSize(hasMore, count);

@@ -19,12 +19,12 @@ internal static class RangeAnswer
     /// Only one command runs at a time.
     /// </remarks>
     public static EncodedAnswer? Encode(
-        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
+        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
     {
         // Kubernetes reads each later page of a list at the revision of the first. With index files, no compaction changes a root.
-        var isOldPage = revision != KeyIndexRoot.Newest && root.HasFiles && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
+        var isOldPage = revision != IKeyReader.Newest && root.HasFiles && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
         var oldCount = isOldPage ? root.TryCount(fields.Interval, revision) : null;
-        if ((revision != KeyIndexRoot.Newest && oldCount is null) || !fields.IsInKeyOrder)
+        if ((revision != IKeyReader.Newest && oldCount is null) || !fields.IsInKeyOrder)
         {
             return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
         }
@@ -41,7 +41,7 @@ internal static class RangeAnswer
     }
 
     private static EncodedAnswer? CollectAndEncode(
-        KeyIndexRoot root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
+        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
     {
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
         foreach (var slot in root.Scan(fields.Interval, revision))
@@ -85,7 +85,7 @@ internal static class RangeAnswer
 
     /// <summary>Collects the keys that can be in the response. Whenever the buffer is full, it drops those beyond the limit.</summary>
     private static Span<KeyVersion> Collect(
-        KeyIndexRoot root, in RangeFields fields, long revision, KeyVersion[] found, bool isLimitedFirst)
+        IKeyReader root, in RangeFields fields, long revision, KeyVersion[] found, bool isLimitedFirst)
     {
         var filled = 0;
         using var scan = root.Scan(fields.Interval, revision);

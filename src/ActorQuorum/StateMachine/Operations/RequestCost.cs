@@ -27,7 +27,7 @@ internal ref struct RequestCost
     private const int AllowedKeys = 1_000_000;
     private const long AllowedBytes = 1L << 30;
 
-    private readonly KeyIndexRoot _index;
+    private readonly IKeyReader _index;
     private readonly long _revision;
     private long _keysLeft;
     private long _bytesLeft;
@@ -36,7 +36,7 @@ internal ref struct RequestCost
     private int _puts;
     private int _ranges;
 
-    private RequestCost(KeyIndexRoot index, long revision, long maxKeys, long maxBytes) =>
+    private RequestCost(IKeyReader index, long revision, long maxKeys, long maxBytes) =>
         (_index, _revision, _keysLeft, _bytesLeft) = (index, revision, maxKeys, maxBytes);
 
     /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
@@ -54,7 +54,7 @@ internal ref struct RequestCost
         || (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null && (HasPut(txn.Success) || HasPut(txn.Failure)));
 
     /// <summary>An invalid query is cheap, because it is refused at once.</summary>
-    public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, KeyIndexRoot index, long revision)
+    public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index, long revision)
     {
         using var reads = DiskReads.Forbid();
         var cost = new RequestCost(index, revision, MaxCheapReadKeys, MaxCheapReadBytes);
@@ -68,19 +68,19 @@ internal ref struct RequestCost
     }
 
     /// <summary>Every explicit revision counts as old, because the transaction's own writes create a newer one.</summary>
-    public static bool IsExpensiveWrite(TxnFields txn, KeyIndexRoot index)
+    public static bool IsExpensiveWrite(TxnFields txn, IKeyReader index)
     {
         if (IsAlwaysCheap(txn)) return false;
-        var cost = new RequestCost(index, KeyIndexRoot.Newest, MaxCheapWriteKeys, MaxCheapWriteBytes);
+        var cost = new RequestCost(index, IKeyReader.Newest, MaxCheapWriteKeys, MaxCheapWriteBytes);
         return !cost.TryAdd(txn) || cost._ranges > MaxCheapWriteRanges;
     }
 
     /// <summary>Whether a transaction must be refused. This check is itself expensive.</summary>
-    public static bool IsExcessive(TxnFields txn, KeyIndexRoot index, long revision, long quotaBytes = long.MaxValue)
+    public static bool IsExcessive(TxnFields txn, IKeyReader index, long revision, long quotaBytes = long.MaxValue)
     {
         var maxKeys = AllowedKeys + (MaxPasses * (long)index.Live);
         var maxBytes = AllowedBytes + (MaxPasses * (index.Sizes.TotalBytes + index.Sizes.DiskBytes));
-        var cost = new RequestCost(index, txn.IsReadOnly ? revision : KeyIndexRoot.Newest, maxKeys, maxBytes)
+        var cost = new RequestCost(index, txn.IsReadOnly ? revision : IKeyReader.Newest, maxKeys, maxBytes)
         {
             ScansHistory = true, MaxLoadedBytes = Math.Min(quotaBytes, StorageOptions.DefaultQuotaBytes),
         };
@@ -153,7 +153,7 @@ internal ref struct RequestCost
         var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
 
         // Every member loads the keys up to twice the limit of such a range, whether or not it builds the response.
-        if (ScansHistory && _index.HasFiles && _revision == KeyIndexRoot.Newest && (!range.IsInKeyOrder || range.Revision > 0)
+        if (ScansHistory && _index.HasFiles && _revision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
             && range.Limit > 0 && !FitsIntoMemory(range))
             return false;
 
@@ -168,7 +168,7 @@ internal ref struct RequestCost
         return TryAdd(range.Interval, range.IsInKeyOrder ? range.Limit : 0, readsValues);
     }
 
-    private bool TryAdd(KeyInterval interval, long limit, bool readsValues, long revision = KeyIndexRoot.Newest)
+    private bool TryAdd(KeyInterval interval, long limit, bool readsValues, long revision = IKeyReader.Newest)
     {
         if (!interval.IsSingle) _ranges++;
         try
@@ -187,7 +187,7 @@ internal ref struct RequestCost
     private readonly bool FitsIntoMemory(in RangeFields range)
     {
         var (count, sizeBytes) = (0L, 0L);
-        using var scan = _index.Scan(range.Interval, range.Revision > 0 ? range.Revision : KeyIndexRoot.Newest);
+        using var scan = _index.Scan(range.Interval, range.Revision > 0 ? range.Revision : IKeyReader.Newest);
         for (; count / 2 < range.Limit && scan.MoveNext(); count++)
             sizeBytes += _index.Sizes.Measure(scan.Current.Newest, withKey: true).Keys;
         return count <= range.Limit || sizeBytes <= MaxLoadedBytes;

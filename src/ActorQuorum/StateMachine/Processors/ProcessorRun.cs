@@ -6,7 +6,7 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>Runs one processor command. All its writes share one new revision.</summary>
-internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet processors)
+internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet processors)
 {
     [ThreadStatic]
     private static bool t_isRunning;
@@ -86,16 +86,16 @@ internal sealed class ProcessorRun(KeyIndex index, long revision, ProcessorSet p
     }
 
     /// <summary>Undoes the writes and applies only each key's final value, because a key can have just one version per revision.</summary>
-    private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, KeyIndexRoot before)
+    private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, IKeyReader before)
     {
-        var outcome = index.Current;
+        var outcome = writtenKeys.Order(ByteOrder.Instance)
+            .Select(key => (key, index.TryFind(key.Span, out var found) ? found.Newest : null)).ToList();
         index.Revert(before);
         var hasChanged = false;
-        foreach (var key in writtenKeys.OrderBy(key => key, ByteOrder.Instance))
+        foreach (var (key, newest) in outcome)
         {
-            var exists = outcome.TryFind(key.Span, out var slot);
-            if (exists) index.Put(key.Span, slot.Newest.Value, revision + 1);
-            else if (index.Current.TryFind(key.Span, out _)) index.Delete(key.Span, revision + 1);
+            if (newest is not null) index.Put(key.Span, newest.Value, revision + 1);
+            else if (index.TryFind(key.Span, out var old)) index.Delete(old.Newest, revision + 1);
             else continue;
             hasChanged = true;
         }

@@ -27,7 +27,7 @@ public sealed class ProcessorTransaction
     /// <summary>Of the values that a handler reads from the disk, it can keep this many bytes in memory.</summary>
     internal const int KeptReadBytes = 4 << 20;
 
-    private readonly KeyIndex _index;
+    private readonly IKeyIndex _index;
     private readonly HashSet<Bytes> _writtenKeys = [];
     private readonly int _thread = Environment.CurrentManagedThreadId;
     private int _operations;
@@ -35,7 +35,7 @@ public sealed class ProcessorTransaction
     private long _readBytes;
     private bool _isClosed;
 
-    internal ProcessorTransaction(KeyIndex index, long revision)
+    internal ProcessorTransaction(IKeyIndex index, long revision)
     {
         _index = index;
         Revision = revision;
@@ -101,7 +101,7 @@ public sealed class ProcessorTransaction
         Charge();
         return new LazyRange(Guard(new List<KeyVersion>(), (index, found) =>
         {
-            using var scan = index.Current.Scan(range.Interval);
+            using var scan = index.Scan(range.Interval);
             for (; found.Count < limit && scan.MoveNext(); found.Add(scan.Current.Newest)) Charge();
             return found;
         }), this);
@@ -114,7 +114,7 @@ public sealed class ProcessorTransaction
     {
         ArgumentNullException.ThrowIfNull(range);
         Charge();
-        return Guard(range.Interval, static (index, keys) => index.Current.Count(keys));
+        return Guard(range.Interval, static (index, keys) => index.Count(keys));
     }
 
     /// <summary>Disables the transaction after the handler has returned.</summary>
@@ -128,10 +128,10 @@ public sealed class ProcessorTransaction
     private ReadOnlyMemory<byte> Load(KeyVersion version) => Guard(version, static (_, stored) => stored.Value);
 
     private KeyVersion? Find(Bytes key) =>
-        Guard(key, static (index, key) => index.Current.TryFind(key.Span, out var found) ? found.Newest : null);
+        Guard(key, static (index, key) => index.TryFind(key.Span, out var found) ? found.Newest : null);
 
     /// <summary>Remembers a failed read, because the handler may catch the exception.</summary>
-    private T Guard<TState, T>(TState state, Func<KeyIndex, TState, T> read)
+    private T Guard<TState, T>(TState state, Func<IKeyIndex, TState, T> read)
     {
         try
         {

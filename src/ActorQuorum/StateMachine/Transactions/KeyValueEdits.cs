@@ -15,10 +15,10 @@ internal static class KeyValueEdits
     /// <summary>
     /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
     /// </summary>
-    public static EncodedAnswer? Put(KeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
+    public static EncodedAnswer? Put(IKeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
     {
         IndexSlot previous = default;
-        var exists = (fields.NeedsPrevious || fields.WantsPrevious) && index.Current.TryFind(fields.Key.Span, out previous);
+        var exists = (fields.NeedsPrevious || fields.WantsPrevious) && index.TryFind(fields.Key.Span, out previous);
         if (fields.NeedsPrevious && !exists) return null;
 
         // Read before writing, so that a value that is not available leaves nothing to undo.
@@ -31,11 +31,11 @@ internal static class KeyValueEdits
 
     /// <summary>Deletes a range. Returns null and changes nothing if the response would be too large.</summary>
     public static EncodedAnswer? DeleteRange(
-        KeyIndex index, in DeleteRangeFields fields, long revision, long answerLimitBytes, MemoryBudget? memory, out int deleted)
+        IKeyIndex index, in DeleteRangeFields fields, long revision, long answerLimitBytes, MemoryBudget? memory, out int deleted)
     {
-        deleted = index.Current.Count(fields.Interval);
+        deleted = index.Count(fields.Interval);
         if (deleted == 0) return default(EncodedAnswer);
-        if (KeyValueAnswer.DeleteRange(index.Current, fields, deleted, answerLimitBytes, memory) is not { } answer)
+        if (KeyValueAnswer.DeleteRange(index, fields, deleted, answerLimitBytes, memory) is not { } answer)
         {
             deleted = 0;
             return null;
@@ -46,18 +46,18 @@ internal static class KeyValueEdits
     }
 
     /// <summary>Enumerates the keys of a range in small batches. The caller can delete each key that it gets.</summary>
-    public static IEnumerable<KeyVersion> FindKeys(KeyIndex index, KeyInterval interval)
+    public static IEnumerable<KeyVersion> FindKeys(IKeyIndex index, KeyInterval interval)
     {
         for (var batch = new List<KeyVersion>(); ; interval = new((byte[])[.. batch[^1].Key, 0], interval.RangeEnd))
         {
             batch.Clear();
-            var isLast = FindBatch(index.Current, interval, batch);
+            var isLast = FindBatch(index, interval, batch);
             foreach (var key in batch) yield return key;
             if (isLast || interval.IsSingle) yield break;
         }
     }
 
-    private static bool FindBatch(KeyIndexRoot index, KeyInterval interval, List<KeyVersion> batch)
+    private static bool FindBatch(IKeyReader index, KeyInterval interval, List<KeyVersion> batch)
     {
         var keyBytes = 0;
         foreach (var (key, newest) in index.Scan(interval))

@@ -14,7 +14,7 @@ internal readonly record struct PreparedWrite(long Revision, long Compacted, Rev
 {
     /// <summary>Applies a put, a delete or a txn. The request must be well-formed.</summary>
     /// <exception cref="ValueUnavailableException">The index is unchanged, except by a delete.</exception>
-    public WriteOutcome Apply(KeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
+    public WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (kind == CommandKind.Put && PutFields.Read(request, out var put) is null) return Apply(index, put);
         if (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null) return Apply(index, txn);
@@ -24,17 +24,17 @@ internal readonly record struct PreparedWrite(long Revision, long Compacted, Rev
             : new(Refusal.AnswerTooLarge);
     }
 
-    public WriteOutcome Apply(KeyIndex index, in PutFields put, bool isFinal = false) =>
+    public WriteOutcome Apply(IKeyIndex index, in PutFields put, bool isFinal = false) =>
         put.Lease != 0 && index.Leases.Find(put.Lease) is null ? new(Refusal.NoSuchLease)
         : KeyValueEdits.Put(index, put, Revision + 1, Memory, isFinal) is { } answer ? new(null, answer, HasChanged: true)
         : new(Refusal.NoSuchKey);
 
-    public WriteOutcome Apply(KeyIndex index, TxnFields txn)
+    public WriteOutcome Apply(IKeyIndex index, TxnFields txn)
     {
-        if (TxnPath.Choose(txn, index.Current, Revision, Compacted, Gaps, out var path) is { } refusal) return new(refusal);
+        if (TxnPath.Choose(txn, index, Revision, Compacted, Gaps, out var path) is { } refusal) return new(refusal);
 
         // A txn that can fail after a write needs a frozen root to roll back to. Other txns edit the index in place.
-        KeyIndexRoot? before = path.MayFail ? index.Freeze() : null;
+        var before = path.MayFail ? index.Freeze() : null;
         using var run = new TxnRun(index, Revision, AnswerLimitBytes, Memory);
         TxnAnswer? answer = null;
         try

@@ -21,7 +21,7 @@ internal sealed class TxnPath
     private TxnPath(RevisionGaps gaps) => _gaps = gaps;
 
     /// <summary>The oldest revision that any range request in the chosen branches reads.</summary>
-    public long OldestRead { get; private set; } = KeyIndexRoot.Newest;
+    public long OldestRead { get; private set; } = IKeyReader.Newest;
 
     /// <summary>
     /// Whether the txn can fail after its first write. That happens if the response grows too large, or if a put sets <c>ignore_value</c>
@@ -32,7 +32,7 @@ internal sealed class TxnPath
     /// <summary>
     /// Evaluates the comparisons, and checks the operations that depend on the state. Returns null if the path can be executed.
     /// </summary>
-    public static Refusal? Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted, RevisionGaps gaps, out TxnPath path)
+    public static Refusal? Choose(TxnFields txn, IKeyReader index, long revision, long compacted, RevisionGaps gaps, out TxnPath path)
     {
         path = new TxnPath(gaps);
         path.Choose(txn, index, revision, compacted);
@@ -44,7 +44,7 @@ internal sealed class TxnPath
     /// <summary>Advances to the next txn in execution order, and returns whether its comparisons succeeded.</summary>
     public bool Next() => _branches.Dequeue();
 
-    private void Choose(TxnFields txn, KeyIndexRoot index, long revision, long compacted)
+    private void Choose(TxnFields txn, IKeyReader index, long revision, long compacted)
     {
         var isSuccess = AllHold(txn.Compares, index);
         _branches.Enqueue(isSuccess);
@@ -73,7 +73,7 @@ internal sealed class TxnPath
         }
     }
 
-    private static Refusal? CheckPut(in TxnOperation operation, KeyIndexRoot index)
+    private static Refusal? CheckPut(in TxnOperation operation, IKeyReader index)
     {
         PutFields.Read(operation.Request, out var put);
         return put.NeedsPrevious && !index.TryFind(put.Key.Span, out _) ? Refusal.NoSuchKey
@@ -92,7 +92,7 @@ internal sealed class TxnPath
             : null;
     }
 
-    private static bool AllHold(ReadOnlySpan<CompareFields> compares, KeyIndexRoot index)
+    private static bool AllHold(ReadOnlySpan<CompareFields> compares, IKeyReader index)
     {
         foreach (ref readonly var compare in compares)
         {

@@ -7,8 +7,7 @@ namespace ActorQuorum.StateMachine.Transactions;
 /// <summary>Executes a txn along its chosen path. All writes share one new revision, and a range sees the txn's earlier writes.</summary>
 internal sealed class TxnRun : IDisposable
 {
-    private readonly KeyIndex? _editor;
-    private readonly KeyIndexRoot _frozen;
+    private readonly IKeyIndex? _editor;
     private readonly long _revision;
     private readonly MemoryBudget? _memory;
     private MemoryBudget? _partMemory;
@@ -16,14 +15,12 @@ internal sealed class TxnRun : IDisposable
     private long _reservedBytes;
     private long _bytesLeft;
 
-    public TxnRun(KeyIndex editor, long revision, long answerLimitBytes, MemoryBudget? memory)
-        : this(editor.Current, revision, answerLimitBytes, memory) => _editor = editor;
-
-    public TxnRun(KeyIndexRoot index, long revision, long answerLimitBytes, MemoryBudget? memory)
+    /// <summary>Only a txn that writes needs an <see cref="IKeyIndex"/>.</summary>
+    public TxnRun(IKeyReader index, long revision, long answerLimitBytes, MemoryBudget? memory)
     {
         _memory = memory;
         _partMemory = memory?.ForParts;
-        _frozen = index;
+        (Index, _editor) = (index, index as IKeyIndex);
         _revision = revision;
         _bytesLeft = answerLimitBytes;
     }
@@ -32,9 +29,9 @@ internal sealed class TxnRun : IDisposable
 
     public bool HasChanged { get; private set; }
 
-    private KeyIndexRoot Index => _editor is null ? _frozen : _editor.Current;
+    private IKeyReader Index { get; }
 
-    private KeyIndex Editor => _editor ?? throw new InvalidOperationException("A read-only txn cannot write.");
+    private IKeyIndex Editor => _editor ?? throw new InvalidOperationException("A read-only txn cannot write.");
 
     private long NewRevision => _revision + 1;
 
@@ -126,7 +123,7 @@ internal sealed class TxnRun : IDisposable
     private EncodedAnswer? Range(in RangeFields range)
     {
         // Once the txn has written, a read at the txn's starting revision is a historical read.
-        var readRevision = range.Revision <= 0 || range.Revision == CurrentRevision ? KeyIndexRoot.Newest : range.Revision;
+        var readRevision = range.Revision <= 0 || range.Revision == CurrentRevision ? IKeyReader.Newest : range.Revision;
         var payload = RangeAnswer.Encode(Index, range, readRevision, _bytesLeft, _partMemory, isQuery: _editor is null);
         Refusal = payload is null ? Refusal.AnswerTooLarge : null;
         return payload;

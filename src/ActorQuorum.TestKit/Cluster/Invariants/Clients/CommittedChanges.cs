@@ -40,7 +40,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (_store.Revision == before) return;
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
-        foreach (var slot in _store.View.Index.Scan(s_all))
+        foreach (var slot in _store.View.Keys.Scan(s_all))
             content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {

@@ -28,7 +28,7 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
 
         foreach (var (id, remainingMilliseconds) in times)
         {
-            if (node.View.Index.Leases.Find(id) is not { } lease) continue;
+            if (node.View.Keys.Leases.Find(id) is not { } lease) continue;
             var given = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
             var elapsed = (now - leadership.Since).TotalMilliseconds;
             Require(

@@ -1,0 +1,67 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Reads the versions of keys. Requests know the index only through this interface and <see cref="IKeyIndex"/>.
+/// </summary>
+/// <remarks>
+/// Results depend on the content alone, and not on where it is stored. The caller must not ask for a compacted revision. A method that
+/// cannot read a file, or must not (<see cref="DiskReads"/>), throws <see cref="ValueUnavailableException"/>.
+/// </remarks>
+internal interface IKeyReader
+{
+    /// <summary>The revision that selects the newest version of each key.</summary>
+    const long Newest = long.MaxValue;
+
+    /// <summary>The number of keys that exist.</summary>
+    int Live { get; }
+
+    KeySizes Sizes { get; }
+
+    LeaseTable Leases { get; }
+
+    /// <summary>Whether a read can need the disk.</summary>
+    bool HasFiles { get; }
+
+    bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found);
+
+    /// <summary>Returns false if the key did not exist at the revision.</summary>
+    bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found);
+
+    /// <summary>Counts keys without visiting them.</summary>
+    int Count(KeyInterval interval);
+
+    /// <summary>Counts the keys at an old revision. Returns null if a scan is cheaper. No revision may be in progress.</summary>
+    int? TryCount(KeyInterval interval, long revision);
+
+    /// <summary>Lists the keys that existed at a revision, in ascending order. An edit ends the scan of an index.</summary>
+    LiveKeys Scan(KeyInterval interval, long revision = Newest);
+
+    /// <summary>Lists all versions by key, newest first. Those of the first key begin at a revision. Some can be compacted.</summary>
+    IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest);
+
+    /// <summary>Returns the first key of a lease at or after a key, or null.</summary>
+    byte[]? FindLeaseKey(Lease lease, byte[] from);
+}
+
+/// <summary>Edits the revision in progress. One thread may use it. Reads see each edit, and an edit that throws has no effect.</summary>
+internal interface IKeyIndex : IKeyReader
+{
+    /// <summary>Returns the previous version, or null. Mark a put as final only outside a fork, and if it will not be reverted.</summary>
+    KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false);
+
+    /// <summary>Adds a version with the value of the newest one, without reading that value.</summary>
+    void KeepValue(KeyVersion current, long revision, long lease);
+
+    /// <summary>Deletes the key that has this newest version.</summary>
+    void Delete(KeyVersion current, long revision);
+
+    /// <summary>Returns a view that no edit changes. Any thread can read it. No revision may be in progress.</summary>
+    IKeyReader Freeze();
+
+    /// <summary>Undoes the revision in progress, which began after the view was frozen.</summary>
+    void Revert(IKeyReader frozen);
+}
