@@ -19,6 +19,7 @@ public sealed class JournalTests(OneNode one) : IClassFixture<OneNode>
             client.Store, TestEvents.Record("b\n", 1, null, "\u001b"), TestEvents.Record("a", 1, "red", "one", Json));
 
         (await RunAsync("journal list")).ShouldBe("a\nb\\x0a");
+        (await RunAsync("journal list -o table")).ShouldMatch(@"^a +highest 2, writes 1, snapshots 0\nb\S+ +highest 1, ");
         (await RunAsync("journal show a --last 1")).ShouldBe("""a #2  2026-01-01T00:00:00.0000000Z  [red]  {"n":12345678901234567890}""");
         (await RunAsync("journal sizes -o simple")).ShouldMatch(@"^events, 3, \d{3}\nsnapshots, 0, 0\nindex keys, 1, ");
         var file = Path.Combine(folder.Path, "events");
