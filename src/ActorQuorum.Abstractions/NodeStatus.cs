@@ -38,13 +38,13 @@ public sealed partial record NodeStatus
     /// <summary>The size of the log in bytes, on disk or in memory.</summary>
     public long LogSizeBytes { get; init; }
 
-    /// <summary>The approximate memory usage of the key-value store in bytes, including old versions.</summary>
+    /// <summary>The bytes that count toward <see cref="StateQuotaBytes"/>. Keys in index files count only if a quota is set.</summary>
     public long StateSizeBytes { get; init; }
 
     /// <summary>The <see cref="StateSizeBytes"/> at which the key-value store refuses puts.</summary>
     public long StateQuotaBytes { get; init; }
 
-    /// <summary>The size of the whole key-value store in bytes: <see cref="StateSizeBytes"/> and the values on the disk.</summary>
+    /// <summary>The size of the whole key-value store in bytes: all keys and values, including old versions.</summary>
     public long StoreSizeBytes { get; init; }
 
     /// <summary>The <see cref="StoreSizeBytes"/> at which the key-value store refuses puts. Null if the disk is the limit.</summary>

@@ -12,7 +12,7 @@ internal sealed class GiveUpOptions
 
     private readonly Option<string[]> _keys = new("--give-up")
     {
-        Description = "Give up the damaged value of this key. Can be repeated.", HelpName = "key",
+        Description = "Give up the damaged value of this key. Can be repeated.", HelpName = "KEY",
     };
 
     private readonly Option<bool> _all = new("--give-up-all") { Description = "Give up all damaged values." };
