@@ -6,8 +6,7 @@ public sealed class PersistenceQuotaTests
 {
     private const int ReserveBytes = 1 << 20;
 
-    private readonly SimulatedCluster _cluster =
-        new(1, seed: 1, node => node with { Log = node.Log with { ReserveBytes = ReserveBytes } });
+    private SimulatedCluster _cluster = new(1, seed: 1, node => node with { Log = node.Log with { ReserveBytes = ReserveBytes } });
 
     [Fact]
     public void A_disk_near_its_reserve_stops_only_persistence_until_there_is_room()
@@ -31,7 +30,43 @@ public sealed class PersistenceQuotaTests
         Put("akka-persistence/p/new").ShouldBeNull();
     }
 
-    private QuorumError? Put(string key) => Run(_cluster.Put(_cluster.Leader!, key, "value"));
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_journal_that_fills_the_smallest_disk_leaves_room_for_locks(bool isLeaderSmallest)
+    {
+        _cluster = new(3, seed: 1, node => node with
+        {
+            Snapshot = new() { SizeBytes = 16_000, TrailingSizeBytes = 8000 },
+            Log = node.Log with { SegmentSizeBytes = 8000, ReserveBytes = 60_000, ValueBatchBytes = 2000 },
+        });
+        var leader = _cluster.RunUntilLeader();
+        _cluster.FillDisk(isLeaderSmallest ? leader : _cluster.Nodes.First(node => node != leader), 400_000);
+
+        // A smaller capacity counts only after a minute.
+        RunWithWrites(seconds: 70);
+
+        var value = new string('e', 4000);
+        var stored = Enumerable.Range(0, 100).TakeWhile(i => Put($"akka-persistence/p/{i}", value) is null).Count();
+
+        RunWithWrites(seconds: 10);
+        stored.ShouldBeInRange(40, 50);
+        leader.Alarms.ShouldBeEmpty();
+        Put("akka-persistence/p/new").ShouldBe(QuorumError.NoSpace);
+        for (var i = 0; i < 5; i++) Run(_cluster.Delete(leader, $"akka-persistence/p/{i}")).ShouldBeNull();
+        Put("akka-persistence/p/new").ShouldBeNull();
+    }
+
+    private void RunWithWrites(int seconds)
+    {
+        for (var passed = 0; passed < seconds; passed += 5)
+        {
+            _cluster.RunFor(TimeSpan.FromSeconds(5));
+            Put("locks/job").ShouldBeNull();
+        }
+    }
+
+    private QuorumError? Put(string key, string value = "value") => Run(_cluster.Put(_cluster.Leader!, key, value));
 
     private QuorumError? Run(SimulatedRequest request)
     {

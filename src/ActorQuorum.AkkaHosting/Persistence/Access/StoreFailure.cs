@@ -12,8 +12,8 @@ internal static class StoreFailure
         {
             QuorumError.NoSpace =>
                 $" The store is full. Akka.Persistence can write while live data takes less than {PersistenceQuota.SharePercent} % of "
-                + "storage.quota (memory) and of storage.disk-quota, and the disks have room. Delete events or snapshots, raise the quota "
-                + "that is full, or free disk space.",
+                + $"storage.quota and of storage.disk-quota, and {PersistenceQuota.DiskSharePercent} % of the room on the smallest disk. "
+                + "Delete events or snapshots, raise the quota that is full, or free disk space.",
             QuorumError.TooLarge => " Set max-write-size and chunk-size below the nodes' limits.request-size, or raise that limit.",
             QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable when !EtcdErrors.IsStarting(cause.Message) =>
                 " The cluster may have no quorum. Check that a majority of the nodes is running.",

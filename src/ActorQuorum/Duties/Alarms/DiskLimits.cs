@@ -34,6 +34,8 @@ internal sealed class DiskLimits(DutyContext context)
     private (long Bytes, long LastIndex) _older;
     private (long Bytes, long LastIndex) _newer;
 
+    public long LimitBytes => Math.Min(OwnBytes, _others.Bytes);
+
     public bool IsOwnReached => FootprintBytes >= OwnBytes;
 
     public bool IsReached => FootprintBytes >= LimitBytes;
@@ -41,8 +43,6 @@ internal sealed class DiskLimits(DutyContext context)
     private long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
     private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
-
-    private long LimitBytes => Math.Min(OwnBytes, _others.Bytes);
 
     /// <summary>Reserves space for a command. It waits if it would not fit together with those that are not applied yet.</summary>
     public Hold? Reserve(ReadOnlyMemory<byte> command)

@@ -14,14 +14,24 @@ internal static class PersistenceQuota
     /// <summary>The share of each quota that live data may reach. Early compaction needs some room below its own 75 %.</summary>
     public const int SharePercent = 70;
 
+    /// <summary>The same for the room on the smallest disk. It is higher, so that the warning at 80 % comes first.</summary>
+    public const int DiskSharePercent = 90;
+
     /// <summary>Refuses a command that adds data to a journal. It is decoded only while space is short.</summary>
-    public static Hold? Admit(ReadOnlyMemory<byte> command, PublishedState state, bool isDiskLow)
+    public static Hold? Admit(ReadOnlyMemory<byte> command, PublishedState state, long diskLimitBytes, bool isDiskLow)
     {
         var index = state.View.Keys;
         var (liveBytes, limitBytes) = (index.Sizes.LatestBytes, state.QuotaBytes / 100 * SharePercent);
         var isWithinMemory = liveBytes < limitBytes || !state.CountsAllKeys;
         var setting = isWithinMemory ? "storage.disk-quota" : "storage.quota";
         if (isWithinMemory) (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestDiskBytes, state.DiskQuotaBytes / 100 * SharePercent);
+        if (liveBytes < limitBytes)
+        {
+            // Keys count twice on a disk, as in PublishedState.FootprintBytes.
+            (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestBytes, diskLimitBytes / 100 * DiskSharePercent);
+            setting = "the room on the smallest disk";
+        }
+
         if ((liveBytes < limitBytes && !isDiskLow) || !Grows(command, index)) return null;
         var reason = isDiskLow
             ? "the leader's disk has less than twice storage.reserve free, which is kept for leases and locks"

@@ -81,7 +81,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
-        if (PersistenceQuota.Admit(request.Payload, state, _node.Disk is { IsNearReserve: true }) is { } hold) return hold;
+        var isDiskLow = _node.Disk is { IsNearReserve: true };
+        if (PersistenceQuota.Admit(request.Payload, state, _limits.LimitBytes, isDiskLow) is { } hold) return hold;
         if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
