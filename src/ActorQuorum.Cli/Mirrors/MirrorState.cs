@@ -47,10 +47,11 @@ internal sealed class MirrorState : IDisposable
 
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
     {
-        (Revision, IsComplete, EndedAt, _file.Position) = (revision, isComplete, endedAt, 0);
+        _file.Position = 0;
         _file.Write(Encoding.ASCII.GetBytes($"{_clusters}{(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}\n"));
         _file.SetLength(_file.Position);
         if (!isComplete) _file.Flush(flushToDisk: true);
+        (Revision, IsComplete, EndedAt) = (revision, isComplete, endedAt);
     }
 
     public void Dispose()
