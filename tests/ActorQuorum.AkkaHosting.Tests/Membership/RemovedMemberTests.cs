@@ -29,7 +29,7 @@ public sealed class RemovedMemberTests
     [Fact]
     public async Task A_member_that_an_operator_downed_never_hosts_a_quorum_singleton_again()
     {
-        await using var quorum = await InMemoryCluster.StartAsync(3);
+        await using var quorum = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         var leader = await quorum.LeaderAsync();
         var runs = new InstanceTracker();
         var starts = new ConcurrentQueue<(ActorSystem System, long Token)>();

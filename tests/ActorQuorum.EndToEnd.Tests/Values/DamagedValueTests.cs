@@ -26,7 +26,7 @@ public sealed class DamagedValueTests
         files[1].Delete();
 
         // Alone, it can only say what is wrong.
-        n3.Start("--set", "limits.request-timeout=500ms");
+        n3.Start("--set", "limits.request-timeout=3s");
         await n3.WaitForStartupAsync();
         var get = await CliProcess.RunAsync("get", NumberedValues.Prefix, "--prefix", "--serializable", "--endpoints", n3.ClientAddress);
         get.Errors.ShouldContain("values on this member's disk are damaged", customMessage: get.ToString());

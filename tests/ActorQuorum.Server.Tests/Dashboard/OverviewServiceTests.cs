@@ -14,7 +14,7 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task Every_member_shows_the_whole_cluster()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         var leader = await cluster.LeaderAsync();
         foreach (var node in cluster.Nodes)
         {

@@ -6,7 +6,7 @@ public sealed class MemberTests
     [Fact]
     public async Task Two_members_can_be_attached_in_one_change_and_detached_again()
     {
-        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
         cluster["n2"].Members.Select(member => member.Name).ShouldBe(["n1", "n2", "n3"], "the members are sorted by name");
         var contact = cluster["n1"];
         await contact.Store.PutAsync("before", "1").InTime();
