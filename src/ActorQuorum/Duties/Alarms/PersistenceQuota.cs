@@ -14,7 +14,7 @@ internal static class PersistenceQuota
     /// <summary>The share of each quota that live data may reach. Early compaction needs some room below its own 75 %.</summary>
     public const int SharePercent = 70;
 
-    /// <summary>The same for the room on the smallest disk. It is higher, so that the warning at 80 % comes first.</summary>
+    /// <summary>The share of the disk limit that live data may reach. It is above 80 %, so that members warn first.</summary>
     public const int DiskSharePercent = 90;
 
     /// <summary>Refuses a command that adds data to a journal. It is decoded only while space is short.</summary>
