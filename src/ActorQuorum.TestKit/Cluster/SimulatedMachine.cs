@@ -7,6 +7,7 @@ namespace ActorQuorum.TestKit.Cluster;
 internal sealed class SimulatedMachine(Simulation simulation)
 {
     private const string LogThread = "disk";
+    private const string UpkeepThread = "snapshot-disk";
 
     private TimeSpan _logHangsUntil;
     private TimeSpan _diskHangsUntil;
@@ -18,6 +19,9 @@ internal sealed class SimulatedMachine(Simulation simulation)
         get => Clock.WallClockError;
         set => (Clock.WallClockError, HasChangedWallClock) = (value, true);
     }
+
+    /// <summary>The latency for snapshots, merges and checks, if it differs from that of the log.</summary>
+    public DiskLatency? UpkeepLatency { get; set; }
 
     public bool HasChangedWallClock { get; private set; }
 
@@ -52,8 +56,10 @@ internal sealed class SimulatedMachine(Simulation simulation)
         if (!isOnlyLog) _diskHangsUntil = _logHangsUntil;
     }
 
-    public DiskLatency GetLatency(string thread, DiskLatency normal) =>
-        (thread == LogThread ? _logHangsUntil : _diskHangsUntil) - simulation.Now is { Ticks: > 0 } hang
-            ? new(normal.Min + hang, normal.Max + hang)
-            : normal;
+    public DiskLatency GetLatency(string thread, DiskLatency normal)
+    {
+        var latency = thread == UpkeepThread ? UpkeepLatency ?? normal : normal;
+        var hang = (thread == LogThread ? _logHangsUntil : _diskHangsUntil) - simulation.Now;
+        return hang > TimeSpan.Zero ? new(latency.Min + hang, latency.Max + hang) : latency;
+    }
 }

@@ -227,6 +227,7 @@ public sealed partial class SimulatedNode
         var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
         {
             QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
+            IsQuotaFixed = _options.Log.QuotaBytes is not null,
             DiskQuotaBytes = _options.Log.DiskQuotaBytes ?? long.MaxValue,
             Commands = InstalledRelease,
         };

@@ -30,6 +30,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public long UsedBytes => (_hasLinks ? _names.Values.Distinct() : _names.Values).Sum(content => (long)content.Length);
 
+    /// <summary>Called with the path of a file when a write to it finds the disk full.</summary>
+    public Action<string>? Overflowed { get; set; }
+
     public DescriptorAccount Descriptors => _descriptors;
 
     /// <summary>How many files can be open at once. Set it before a node starts.</summary>
@@ -252,8 +255,12 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             content.Append(bytes[..(int)bytesWritten]);
             if (disk._writableBytes != long.MaxValue)
                 disk._writableBytes -= bytesWritten;
-            if (bytesWritten < bytes.Length)
-                throw disk._writableBytes == 0 ? new IOException($"Writing {path} failed.") : new DiskFullException(path);
+            if (bytesWritten == bytes.Length)
+                return;
+            if (disk._writableBytes == 0)
+                throw new IOException($"Writing {path} failed.");
+            disk.Overflowed?.Invoke(path);
+            throw new DiskFullException(path);
         }
 
         public void Preallocate(int bytes)

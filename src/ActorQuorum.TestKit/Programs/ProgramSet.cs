@@ -43,7 +43,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         string name, Func<SimulatedProgram, SimulatedGateway, Task> main, Func<SimulatedGateway, DriftingClock, Setup>? actors = null)
     {
         var clock = new DriftingClock(cluster.Simulation);
-        var gateway = new SimulatedGateway(this, clock);
+        var gateway = new SimulatedGateway(this, clock) { HasSilentCuts = options.SilentCuts && Random.Below(2) == 0 };
         var process = actors is null
             ? new SimulatedProcess(cluster.Simulation, clock)
             : new SimulatedProcess(cluster.Simulation, 0, clock, extraSetup: actors(gateway, clock));

@@ -32,6 +32,11 @@ internal sealed class SimulatedGateway(ProgramSet programs, DriftingClock clock,
     /// <summary>Until this time, requests and responses are delayed, and can overtake each other.</summary>
     public TimeSpan SlowUntil { get; set; }
 
+    /// <summary>Whether a lost request fails only after the cut, as when a firewall drops packets.</summary>
+    public bool HasSilentCuts { get; init; }
+
+    private TimeSpan Silence => HasSilentCuts && IsCut ? CutUntil - _cluster.Now : TimeSpan.Zero;
+
     private bool IsCut => _cluster.Now < CutUntil;
 
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
@@ -148,7 +153,7 @@ internal sealed class SimulatedGateway(ProgramSet programs, DriftingClock clock,
     }
 
     private void LoseConnection(RequestKind kind, TaskCompletionSource<CommandResult> response) => _cluster.Simulation.After(
-        programs.Random.Between(TimeSpan.Zero, s_connectionTimeout),
+        Silence + programs.Random.Between(TimeSpan.Zero, s_connectionTimeout),
         () => Fail(response, kind == RequestKind.Command ? QuorumError.OutcomeUnknown : QuorumError.TimedOut, "the connection was lost"));
 
     private void Fail(TaskCompletionSource<CommandResult> response, QuorumError error, string message)

@@ -47,7 +47,7 @@ internal sealed partial class SimulatedNetwork
         var outgoing = message is SnapshotChunk chunk ? MaybeCorrupt(chunk) : message;
         var transmission = TimeSpan.FromMilliseconds(
             message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
-        var delay = _links.RandomDelay(link.From, link.To, transmission: transmission);
+        var delay = _links.RandomDelay(link.From, link.To, transmission: transmission + GetSlowTransmission(link, message));
         var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
         var header = source.HeaderTo(link.To);
         target.Process.After(delay, () =>

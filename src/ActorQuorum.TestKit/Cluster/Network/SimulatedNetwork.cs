@@ -51,6 +51,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>Whether a command is a numbered write that is in the committed log.</summary>
     public Func<ReadOnlyMemory<byte>, bool> IsCommitted { get; init; } = static _ => false;
 
+    /// <summary>A member whose links carry only so many bytes per second in each direction, or null.</summary>
+    public (MemberId Member, long BytesPerSecond)? SlowMember { get; set; }
+
     public RunRecorder? Recorder { get; set; }
 
     public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
@@ -149,7 +152,14 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         });
 
     private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
-        Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay));
+        Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay, GetSlowTransmission(link, message)));
+
+    private TimeSpan GetSlowTransmission((MemberId From, MemberId To) link, PeerMessage message)
+    {
+        if (SlowMember is not { } slow || (slow.Member != link.From && slow.Member != link.To)) return TimeSpan.Zero;
+        var header = MessageEncoding.EncodeHeader(_endpoints[link.From].HeaderTo(link.To));
+        return TimeSpan.FromSeconds((double)MessageEncoding.Encode(header, message).Length / slow.BytesPerSecond);
+    }
 
     private void DeliverLate((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver) =>
         Deliver(link, message, receiver, simulation.Random.Between(MinLatency, MaxReorderDelay));

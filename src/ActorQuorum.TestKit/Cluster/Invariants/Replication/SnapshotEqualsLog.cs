@@ -17,6 +17,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCounts coverage) : ClusterInvariant
 {
     private readonly SortedDictionary<int, SnapshotFile> _seen = [];
+    private readonly Dictionary<int, int> _skipped = [];
     private readonly SortedDictionary<long, ExpectedState> _expected = [];
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
@@ -29,6 +30,12 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private KeyValueStore _model = new();
     private SnapshotMetadata _metadata = SnapshotMetadata.None;
 
+    /// <summary>
+    /// A run under pressure takes hundreds of large snapshots. With a store of N times this size, a node's every Nth snapshot is read
+    /// back, and each one that it starts from.
+    /// </summary>
+    public long SampleBytes { get; set; } = long.MaxValue;
+
     public void CheckNewSnapshot(SimulatedNode node)
     {
         if (node.Snapshot is not { } snapshot) return;
@@ -36,8 +43,13 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         if (seen?.Path == snapshot.Path && seen.References == snapshot.References) return;
         _seen[node.Number] = snapshot;
         if (seen?.Path != snapshot.Path) coverage.Snapshots++;
-        Check(node, snapshot);
+        var skipped = _skipped.GetValueOrDefault(node.Number, int.MaxValue);
+        var isSkipped = skipped < node.Actors!.View.State.StoreBytes / SampleBytes;
+        _skipped[node.Number] = isSkipped ? skipped + 1 : 0;
+        if (!isSkipped) Check(node, snapshot);
     }
+
+    public override void Crashed(SimulatedNode node) => _skipped.Remove(node.Number);
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
@@ -83,7 +95,6 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             $"{node.Name} has a snapshot up to entry {metadata.Index} with metadata {actual}, but the log gives {expected.Metadata}");
     }
 
-    /// <summary>Returns no digest if a fault has damaged one of the snapshot's values.</summary>
     private string[] ReadDigests(SimulatedNode node, SnapshotFile snapshot)
     {
         if (snapshot.References is null) return [ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values: null)];
@@ -96,9 +107,23 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             return [stored, ReadDigest(node, new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values), values: null)];
         }
 
-        if (node.Values.WasDamagedAt(location)) return [];
+        if (node.Values.WasDamagedAt(location)) return ReadDamaged(node, snapshot, values);
         throw new GuaranteeViolationException(
             "SnapshotKeepsItsValues", $"{snapshot.Path} of {node.Name} refers to a lost value in {values.Files.Describe(location)}");
+    }
+
+    /// <summary>A transfer or a backup of a snapshot with a damaged value must fail. It must never carry other bytes.</summary>
+    private string[] ReadDamaged(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
+    {
+        if (snapshot.References!.Keys is not null) return [];
+        try
+        {
+            return [ReadDigest(node, new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values), values: null)];
+        }
+        catch (ValueUnavailableException)
+        {
+            return [];
+        }
     }
 
     private string ReadDigest(SimulatedNode node, IFile file, ValueStore? values)

@@ -1,0 +1,19 @@
+namespace ActorQuorum.TestKit.Pressure;
+
+/// <summary>What a <see cref="PressureRun"/> counts, to show that its checks had something to check.</summary>
+internal enum PressureEvent
+{
+    AcceptedWrite,
+    RefusedWrite,
+    FullStore,
+    Delete,
+    LargeLeaseEnd,
+    JournalDelete,
+    NewLock,
+    WatchedChange,
+    CompactedWatch,
+    AccountCheck,
+    SharedDisk,
+    Crash,
+    DamagedIndex,
+}

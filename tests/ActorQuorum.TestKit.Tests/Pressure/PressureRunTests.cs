@@ -1,0 +1,63 @@
+using ActorQuorum.TestKit.Pressure;
+
+namespace ActorQuorum.TestKit.Tests.Pressure;
+
+public sealed class PressureRunTests
+{
+    private const ulong MaxSweepSeeds = 60;
+
+    [Fact]
+    public void A_store_that_filled_its_disk_accepts_puts_after_the_delete() => Run(90, LoadKind.Fill);
+
+    [Fact]
+    public void The_end_of_a_large_lease_on_a_full_disk_stops_no_reads() => Run(37, LoadKind.LargeLease);
+
+    [Fact]
+    public void A_backlog_of_upkeep_costs_no_holder_its_lock() => Run(150, LoadKind.Overwrite, Hardship.SlowUpkeepDisk);
+
+    [Fact]
+    public void Overwritten_long_keys_count_as_much_as_their_files_take() => Run(52, LoadKind.Overwrite);
+
+    [Fact]
+    public void The_same_seed_gives_the_same_run() =>
+        Run(4, LoadKind.Churn, Hardship.Crashes).Cluster.TraceHash.ShouldBe(Run(4, LoadKind.Churn).Cluster.TraceHash);
+
+    [Fact]
+    public void A_failed_run_names_each_violated_guarantee_and_its_shape()
+    {
+        var run = new PressureRun(new() { Seed = 13 });
+        run.Cluster.Simulation.After(TimeSpan.FromSeconds(5), () => run.Cluster.Partition());
+
+        var violation = Should.Throw<GuaranteeViolationException>(run.Execute);
+
+        violation.Message.ShouldContain("HoldersKeepTheirLeases: at ");
+        violation.Message.ShouldContain("ReadsAreServed: at ");
+        violation.Message.ShouldContain("DeletesAreServed: at ");
+        violation.Message.ShouldEndWith($"shape: {run.Shape}");
+    }
+
+    [Fact]
+    [Trait("Length", "long")]
+    public void The_first_seeds_pass_and_reach_every_event()
+    {
+        var missing = Enum.GetValues<PressureEvent>().ToHashSet();
+        for (ulong seed = 1; seed <= MaxSweepSeeds && missing.Count > 0; seed++)
+        {
+            var run = new PressureRun(new() { Seed = seed });
+            Should.NotThrow(run.Execute, $"aq simulate --seed {seed} --runs pressure");
+            missing.ExceptWith(run.Counts.Where(count => count.Value > 0).Select(count => count.Key));
+        }
+
+        missing.ShouldBeEmpty();
+    }
+
+    /// <summary>Also checks the shape, because a change to <see cref="LoadShape.Draw"/> gives a seed another one.</summary>
+    private static PressureRun Run(ulong seed, LoadKind kind, params Hardship[] hardships)
+    {
+        var run = new PressureRun(new() { Seed = seed });
+        run.Shape.Writers.ShouldContain(kind);
+        hardships.ShouldBeSubsetOf(run.Shape.Hardships);
+        run.Execute();
+        return run;
+    }
+}
