@@ -89,7 +89,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         AlarmRequest parsed;
         try
         {
-            parsed = AlarmRequest.Parser.ParseFrom(request.Span);
+            parsed = AlarmRequest.Parser.WithDiscardUnknownFields(true).ParseFrom(request.Span);
         }
         catch (InvalidProtocolBufferException)
         {

@@ -25,8 +25,8 @@ internal static class CommandGrowth
         {
             CommandKind.Put or CommandKind.LeaseGrant => ItemBytes + request.Length,
             CommandKind.Txn when request.Length <= MaxUnparsedBytes => (request.Length / MinPutBytes * ItemBytes) + request.Length,
-            CommandKind.Txn when TxnFields.Parse(request, out var txn) && CountPuts(txn) is > 0 and var puts =>
-                (puts * ItemBytes) + request.Length,
+            CommandKind.Txn when TxnFields.Parse(request, out var txn) is null && txn.MaxPuts > 0 =>
+                ((long)txn.MaxPuts * ItemBytes) + request.Length,
             CommandKind.Append => (AppendBatch.Read(request)?.KeyCount * (ItemBytes + PersistenceKeys.MaxKeyBytes) ?? 0) + request.Length,
             CommandKind.Process => ProcessorTransaction.WriteLimitBytes + ((long)ProcessorTransaction.OperationLimit * ItemBytes),
 
@@ -34,16 +34,6 @@ internal static class CommandGrowth
             CommandKind.Auth when Adds(request) => ItemBytes + (2L * request.Length),
             _ => 0,
         };
-
-    private static long CountPuts(TxnFields txn) => Math.Max(CountPuts(txn.Success), CountPuts(txn.Failure));
-
-    private static long CountPuts(ReadOnlySpan<TxnOperation> operations)
-    {
-        var puts = 0L;
-        foreach (ref readonly var operation in operations)
-            puts += operation.Kind == TxnOperationKind.Put ? 1 : operation.Nested is { } nested ? CountPuts(nested) : 0;
-        return puts;
-    }
 
     private static bool Adds(ReadOnlyMemory<byte> authChange)
     {

@@ -89,7 +89,7 @@ internal sealed class KeyValueView(
     /// <summary>Whether a command would noticeably delay the commands after it.</summary>
     public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
-        && TxnFields.Read(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Keys);
+        && TxnFields.Parse(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Keys);
 
     /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
     public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
@@ -100,7 +100,7 @@ internal sealed class KeyValueView(
 
         // Check the permissions first, because the estimate reveals how many keys a range has.
         if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } refusal) return refusal.At(Revision);
-        var isExcessive = TxnFields.Read(message, out var txn) is null && RequestCost.IsExcessive(txn, Keys, Revision, QuotaBytes);
+        var isExcessive = TxnFields.Parse(message, out var txn) is null && RequestCost.IsExcessive(txn, Keys, Revision, QuotaBytes);
         return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
     }
 
@@ -152,7 +152,7 @@ internal sealed class KeyValueView(
 
         // Check again, because a compaction during the read may have dropped versions.
         return path.ReadsBelow(compacted.Horizon) ? Refusal.Compacted.At(Revision)
-            : answer is not null ? ToResult(answer.Encode(memory), copies: 2)
+            : answer is not null ? ToResult(answer.Encode(), copies: 2)
             : run.Refusal!.At(Revision);
     }
 

@@ -70,10 +70,13 @@ internal sealed class IndexPace(ActorHost context, Replica node, SnapshotTrigger
     private static List<ReadOnlyMemory<byte>> FindPuts(Entry entry)
     {
         if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) return [];
-        return kind == CommandKind.Put ? [request]
-            : kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null
-                ? [.. txn.Success.ToArray().Where(step => step.Kind == TxnOperationKind.Put).Select(step => step.Request)]
-            : [];
+        if (kind == CommandKind.Put) return [request];
+        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null) return [];
+        List<ReadOnlyMemory<byte>> puts = [];
+        foreach (var operation in txn.Body.Success)
+            if (operation.Kind == TxnOperationKind.Put && puts.Count < MaxFetchedKeys)
+                puts.Add(operation.Request);
+        return puts;
     }
 
     private void Fetch(KeyIndexRoot index, List<Entry> entries)

@@ -54,7 +54,7 @@ internal struct AccessRules
         CommandKind.Range => RangeFields.Read(request, out var range) is not null || IsPermitted(range),
         CommandKind.Put => PutFields.Read(request, out var put) is not null || IsPermitted(put),
         CommandKind.DeleteRange => DeleteRangeFields.Read(request, out var delete) is not null || IsPermitted(delete),
-        CommandKind.Txn => TxnFields.Read(request, out var txn) is not null || IsPermitted(txn),
+        CommandKind.Txn => TxnFields.Parse(request, out var txn) is not null || IsPermitted(txn.Body) || txn.HasConflict(),
         CommandKind.Append or CommandKind.DeleteEvents => JournalCommands.ReadKeys(kind, request)?.All is not { } keys
             || (IsPermitted(KeyAccess.Read, keys) && IsPermitted(KeyAccess.Write, keys)),
         CommandKind.LeaseGrant or CommandKind.LeaseTimeToLive => true,
@@ -73,25 +73,31 @@ internal struct AccessRules
         return IsPermitted(KeyAccess.Write, key) && CanAttachToLease(put.Lease) && (!put.WantsPrevious || IsPermitted(KeyAccess.Read, key));
     }
 
-    private bool CanAttachToLease(long id) => id == 0 || !(_checkedLeases ??= []).Add(id) || IsPermitted(KeyAccess.Write, id);
+    /// <summary>Each lease is checked once. Unknown ones are not remembered, because a request can name very many.</summary>
+    private bool CanAttachToLease(long id)
+    {
+        if (id == 0 || _index.Leases.Find(id) is null) return true;
+        _checkedLeases ??= [];
+        return !_checkedLeases.Add(id) || IsPermitted(KeyAccess.Write, id);
+    }
 
     private bool IsPermitted(in DeleteRangeFields delete) =>
         IsPermitted(KeyAccess.Write, delete.Interval) && (!delete.WantsPrevious || IsPermitted(KeyAccess.Read, delete.Interval));
 
     /// <summary>Both branches must be permitted, because the comparisons have not been evaluated yet.</summary>
-    private bool IsPermitted(TxnFields txn)
+    private bool IsPermitted(TxnBody txn)
     {
-        foreach (ref readonly var compare in txn.Compares)
+        foreach (var compare in txn.Compares)
             if (!IsPermitted(KeyAccess.Read, compare.Interval)) return false;
         return IsPermitted(txn.Success) && IsPermitted(txn.Failure);
     }
 
-    private bool IsPermitted(ReadOnlySpan<TxnOperation> operations)
+    private bool IsPermitted(RepeatedMessages<TxnOperation> operations)
     {
-        foreach (ref readonly var operation in operations)
+        foreach (var operation in operations)
         {
-            var isPermitted = operation.Nested is { } nested
-                ? IsPermitted(nested)
+            var isPermitted = operation.Kind == TxnOperationKind.Txn
+                ? IsPermitted(operation.Nested)
                 : IsPermitted(ToCommandKind(operation.Kind), operation.Request);
             if (!isPermitted) return false;
         }

@@ -17,7 +17,6 @@ internal ref struct RequestCost
     // A write within these limits takes a few milliseconds.
     private const int MaxCheapWriteBytes = 4 << 20;
     private const int MaxCheapWriteKeys = 4096;
-    private const int MaxUncountedValues = 2;
 
     // A transaction with more ranges is always expensive, because other writes can fill them after the estimate.
     private const int MaxCheapWriteRanges = 16;
@@ -52,7 +51,7 @@ internal ref struct RequestCost
 
     public static bool NeedsSpace(CommandKind kind, ReadOnlyMemory<byte> request) =>
         kind is CommandKind.Put or CommandKind.LeaseGrant or CommandKind.Process or CommandKind.Append
-        || (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null && (HasPut(txn.Success) || HasPut(txn.Failure)));
+        || (kind == CommandKind.Txn && TxnFields.Parse(request, out var txn) is null && txn.MaxPuts > 0 && !txn.HasConflict());
 
     /// <summary>An invalid query is cheap, because it is refused at once.</summary>
     public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index, long revision)
@@ -62,7 +61,7 @@ internal ref struct RequestCost
         return kind switch
         {
             CommandKind.Range => RangeFields.Read(request, out var range) is null && !IsPlainGet(range) && !cost.TryAdd(range),
-            CommandKind.Txn => TxnFields.Read(request, out var txn) is null && !cost.TryAdd(txn),
+            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && !cost.TryAdd(txn.Body),
             CommandKind.HashKV or CommandKind.Leases or CommandKind.LeaseKeys => true,
             _ => false,
         };
@@ -71,9 +70,9 @@ internal ref struct RequestCost
     /// <summary>Every explicit revision counts as old, because the transaction's own writes create a newer one.</summary>
     public static bool IsExpensiveWrite(TxnFields txn, IKeyReader index)
     {
-        if (IsAlwaysCheap(txn)) return false;
+        if (txn.IsAlwaysCheap) return false;
         var cost = new RequestCost(index, IKeyReader.Newest, MaxCheapWriteKeys, MaxCheapWriteBytes);
-        return !cost.TryAdd(txn) || cost._ranges > MaxCheapWriteRanges;
+        return !cost.TryAdd(txn.Body) || cost._ranges > MaxCheapWriteRanges;
     }
 
     /// <summary>Whether a transaction must be refused. This check is itself expensive.</summary>
@@ -85,53 +84,35 @@ internal ref struct RequestCost
         {
             ScansHistory = true, MaxLoadedBytes = Math.Min(quotaBytes, StorageOptions.DefaultQuotaBytes),
         };
-        return !cost.TryAdd(txn);
+        return !cost.TryAdd(txn.Body);
     }
 
     /// <summary>Whether the cost of a command depends on the content of the store.</summary>
     public static bool NeedsEstimate(ReadOnlyMemory<byte> command) =>
         Command.IsTxn(command) && Command.TryDecode(command, out _, out var request)
-        && TxnFields.Parse(request, out var txn) && !IsAlwaysCheap(txn);
-
-    /// <summary>Whether a transaction is cheap regardless of the stored data, like a compare-and-swap.</summary>
-    private static bool IsAlwaysCheap(TxnFields txn)
-    {
-        if (txn.IsWide) return false;
-        foreach (ref readonly var compare in txn.Compares)
-            if (!compare.Interval.IsSingle)
-                return false;
-        return AreAlwaysCheap(txn.Success) && AreAlwaysCheap(txn.Failure);
-    }
-
-    private static bool AreAlwaysCheap(ReadOnlySpan<TxnOperation> operations)
-    {
-        var values = 0;
-        foreach (ref readonly var operation in operations)
-            if (!operation.IsOnOneKey || (operation.ReturnsKeys && ++values > MaxUncountedValues))
-                return false;
-        return true;
-    }
+        && TxnFields.Parse(request, out var txn) is null && !txn.IsAlwaysCheap;
 
     // The most common query needs no estimate, because the request limit also limits the size of a value.
     private static bool IsPlainGet(in RangeFields range) => range.Interval.IsSingle && range.Revision <= 0;
 
     // Each TryAdd method adds to the cost, and returns false once a limit is exceeded.
-    private bool TryAdd(TxnFields txn)
+    private bool TryAdd(TxnBody txn)
     {
-        if (txn.Compares.Length > TxnFields.OperationLimit) _keysLeft -= txn.Compares.Length;
-        foreach (ref readonly var compare in txn.Compares)
+        var compares = txn.Compares.Count();
+        if (compares > TxnFields.OperationLimit) _keysLeft -= compares;
+        foreach (var compare in txn.Compares)
             if (!TryAdd(compare.Interval, limit: 0, compare.ReadsValues))
                 return false;
         return TryAdd(txn.Success) && TryAdd(txn.Failure);
     }
 
-    private bool TryAdd(ReadOnlySpan<TxnOperation> operations)
+    private bool TryAdd(RepeatedMessages<TxnOperation> operations)
     {
-        foreach (ref readonly var operation in operations)
+        foreach (var operation in operations)
         {
             var isWithinLimits = operation.Kind switch
             {
-                TxnOperationKind.Txn => TryAdd(operation.Inner),
+                TxnOperationKind.Txn => TryAdd(operation.Nested),
                 TxnOperationKind.Range => RangeFields.Read(operation.Request, out var range) is not null || TryAdd(range),
                 TxnOperationKind.Put => PutFields.Read(operation.Request, out var put) is not null || TryAdd(put),
                 TxnOperationKind.DeleteRange => DeleteRangeFields.Read(operation.Request, out var delete) is not null
@@ -210,16 +191,5 @@ internal ref struct RequestCost
         _keysLeft -= Math.Min(scan.SkippedVersions, _mostSkipped);
         _mostSkipped = Math.Max(scan.SkippedVersions, _mostSkipped);
         return _keysLeft >= 0 && _bytesLeft >= 0;
-    }
-
-    private static bool HasPut(ReadOnlySpan<TxnOperation> operations)
-    {
-        foreach (ref readonly var operation in operations)
-        {
-            if (operation.Kind == TxnOperationKind.Put) return true;
-            if (operation.Nested is { } nested && (HasPut(nested.Success) || HasPut(nested.Failure))) return true;
-        }
-
-        return false;
     }
 }

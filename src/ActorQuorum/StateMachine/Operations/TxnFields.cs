@@ -1,10 +1,12 @@
-using System.Runtime.InteropServices;
-using ActorQuorum.Platform;
+using System.Diagnostics;
 
 namespace ActorQuorum.StateMachine.Operations;
 
-/// <summary>A parsed and validated TxnRequest. Byte fields are slices of the request.</summary>
-internal sealed class TxnFields
+/// <summary>
+/// A validated TxnRequest. A request can have hundreds of thousands of parts, and every member must apply it whatever its memory. So no
+/// tree of objects is built: one pass finds the <see cref="TxnShape"/>, and all other code reads the parts in place.
+/// </summary>
+internal readonly struct TxnFields
 {
     /// <summary>
     /// The maximum number of comparisons, and of operations in each branch. A nested txn gets only the part of the limit that its
@@ -15,173 +17,91 @@ internal sealed class TxnFields
     /// <summary>The limit for a request that begins with <see cref="WideMark"/>.</summary>
     public const int WideLimit = 1_000_000;
 
-    private List<CompareFields>? _compares;
-    private List<TxnOperation>? _success;
-    private List<TxnOperation>? _failure;
-    private Refusal? _compareRefusal;
-    private int _compareCount;
+    private readonly TxnShape _shape;
+
+    private TxnFields(ReadOnlyMemory<byte> message, TxnShape shape)
+    {
+        Body = new(message);
+        _shape = shape;
+    }
 
     /// <summary>A server adds this to a request above the usual limit. No protobuf message begins with a zero.</summary>
     public static ReadOnlySpan<byte> WideMark => "\0wide"u8;
 
-    public bool IsWide => Check(OperationLimit) == Refusal.TooManyOperations;
+    public TxnBody Body { get; }
 
-    public ReadOnlySpan<CompareFields> Compares => CollectionsMarshal.AsSpan(_compares);
-
-    /// <summary>The branch that runs if all comparisons are true.</summary>
-    public ReadOnlySpan<TxnOperation> Success => CollectionsMarshal.AsSpan(_success);
-
-    /// <summary>The branch that runs otherwise.</summary>
-    public ReadOnlySpan<TxnOperation> Failure => CollectionsMarshal.AsSpan(_failure);
+    public bool IsWide => _shape.Width > OperationLimit;
 
     /// <summary>Whether both branches only read. A read-only txn needs no log entry.</summary>
-    public bool IsReadOnly => OnlyReads(Success) && OnlyReads(Failure);
+    public bool IsReadOnly => _shape.MaxWrites == 0;
 
     /// <summary>
     /// Whether the txn may read this node's possibly stale state. That requires every operation to be a serializable range. A txn that
     /// contains only comparisons is always linearizable, because comparisons have no serializable flag.
     /// </summary>
-    public bool IsSerializable => Success.Length + Failure.Length > 0 && AreSerializable(Success) && AreSerializable(Failure);
+    public bool IsSerializable => !_shape.NeedsQuorum;
 
-    /// <summary>Reads the request of a command or query.</summary>
+    /// <summary>Whether the txn is cheap regardless of the stored data, like a compare-and-swap.</summary>
+    public bool IsAlwaysCheap => !IsWide && !_shape.HasVariableCost;
+
+    /// <inheritdoc cref="TxnShape.MaxPuts"/>
+    public int MaxPuts => _shape.MaxPuts;
+
+    /// <summary>The memory that <see cref="HasConflict"/> allocates. It is less than twice the size of the request.</summary>
+    public long ConflictCheckBytes => CanConflict ? (long)_shape.Puts * TxnConflicts.BytesPerPut : 0;
+
+    private bool CanConflict => _shape.Puts > 0 && _shape.MaxWrites > 1;
+
+    /// <summary>Reads the request of a command or query, and makes all checks.</summary>
     public static Refusal? Read(ReadOnlyMemory<byte> request, out TxnFields fields) =>
-        Read(Open(request, out var limit), limit, out fields);
+        Parse(request, out fields) ?? (fields.HasConflict() ? Refusal.DuplicateKey : null);
 
-    /// <summary>Reads a client's message.</summary>
-    public static Refusal? Read(ReadOnlyMemory<byte> request, int limit, out TxnFields fields)
+    /// <summary>Like <see cref="Read"/>, but leaves out <see cref="HasConflict"/>, and so allocates nothing.</summary>
+    public static Refusal? Parse(ReadOnlyMemory<byte> request, out TxnFields fields) => request.Span.StartsWith(WideMark)
+        ? Parse(request[WideMark.Length..], WideLimit, out fields)
+        : Parse(request, OperationLimit, out fields);
+
+    /// <summary>Reads a client's message in the same way.</summary>
+    public static Refusal? Parse(ReadOnlyMemory<byte> message, int limit, out TxnFields fields)
     {
-        if (!Parse(request, OperationLimit, limit, out fields))
-        {
-            return Refusal.MalformedMessage;
-        }
-
-        return fields.Check(limit)
-            ?? (TxnWrites.Overlap(fields.Success) || TxnWrites.Overlap(fields.Failure) ? Refusal.DuplicateKey : null);
-    }
-
-    public ReadOnlySpan<TxnOperation> Branch(bool isSuccess) => isSuccess ? Success : Failure;
-
-    /// <summary>Parses a request without validating it. Returns false if the message is malformed.</summary>
-    internal static bool Parse(ReadOnlyMemory<byte> request, out TxnFields fields) =>
-        Parse(Open(request, out var limit), OperationLimit, limit, out fields);
-
-    internal static bool Parse(ReadOnlyMemory<byte> request, int depthLeft, int limit, out TxnFields fields)
-    {
-        fields = new TxnFields();
-        var reader = new WireReader(request.Span);
-        while (reader.Next())
-        {
-            var isValid = true;
-            switch (reader.Tag)
-            {
-                case 1 << 3 | (uint)WireType.Length:
-                    isValid = fields.AddCompare(reader.Bytes(request), limit);
-                    break;
-                case 2 << 3 | (uint)WireType.Length:
-                    isValid = Add(ref fields._success, reader.Bytes(request), depthLeft, limit);
-                    break;
-                case 3 << 3 | (uint)WireType.Length:
-                    isValid = Add(ref fields._failure, reader.Bytes(request), depthLeft, limit);
-                    break;
-                default:
-                    reader.Skip();
-                    break;
-            }
-
-            if (!isValid)
-            {
-                return false;
-            }
-        }
-
-        return !reader.IsDamaged;
-    }
-
-    private static ReadOnlyMemory<byte> Open(ReadOnlyMemory<byte> request, out int limit)
-    {
-        limit = request.Span.StartsWith(WideMark) ? WideLimit : OperationLimit;
-        return limit == WideLimit ? request[WideMark.Length..] : request;
-    }
-
-    private static bool Add(ref List<TxnOperation>? operations, ReadOnlyMemory<byte> message, int depthLeft, int limit)
-    {
-        operations ??= new List<TxnOperation>(1);
-
-        // The txn already exceeds the limit and will be refused, so do not store the remaining operations.
-        if (operations.Count > limit)
-        {
-            return true;
-        }
-
-        var isValid = TxnOperation.TryRead(message, depthLeft, limit, out var operation);
-        operations.Add(operation);
-        return isValid;
-    }
-
-    private static bool OnlyReads(ReadOnlySpan<TxnOperation> operations)
-    {
-        foreach (ref readonly var operation in operations)
-        {
-            if (operation.Kind != TxnOperationKind.Range && operation.Nested is not { IsReadOnly: true })
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
-
-    private static bool AreSerializable(ReadOnlySpan<TxnOperation> operations)
-    {
-        foreach (ref readonly var operation in operations)
-        {
-            if (!operation.IsSerializable && operation.Nested is not { IsSerializable: true })
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
-
-    private static Refusal? Check(ReadOnlySpan<TxnOperation> operations, int limit, int nestedLeft)
-    {
-        // Nested txns have the usual limit along each path of a wide txn too. Each one repeats the search for conflicts below it.
-        foreach (ref readonly var operation in operations)
-            if (operation.Kind == TxnOperationKind.Txn && --nestedLeft < 0)
-                return Refusal.TooManyOperations;
-
-        foreach (ref readonly var operation in operations)
-        {
-            var refusal = operation.Kind == TxnOperationKind.Txn ? operation.Inner.Check(limit, nestedLeft) : operation.Refusal;
-            if (refusal is not null)
-            {
-                return refusal;
-            }
-        }
-
+        fields = default;
+        if (!TxnShape.TryRead(message, depthLeft: OperationLimit, limit, out var shape)) return Refusal.MalformedMessage;
+        if (shape.HasInvalidPart || shape.Width > limit || shape.Nesting > OperationLimit)
+            return FindRefusal(new TxnBody(message), limit, OperationLimit) ?? throw new UnreachableException("The txn is valid.");
+        fields = new(message, shape);
         return null;
     }
 
-    private bool AddCompare(ReadOnlyMemory<byte> message, int limit)
-    {
-        if (++_compareCount > limit)
-        {
-            return true;
-        }
-
-        var refusal = CompareFields.Read(message, out var compare);
-        _compareRefusal ??= refusal;
-        (_compares ??= new List<CompareFields>(1)).Add(compare);
-        return refusal != Refusal.MalformedMessage;
-    }
+    /// <summary>Whether the txn can write a key twice.</summary>
+    public bool HasConflict() => CanConflict && TxnConflicts.Exist(Body, _shape.Puts);
 
     // Check in the same order as etcd, so that a request with several problems gets the same error.
-    private Refusal? Check(int limit, int nestedLeft = OperationLimit)
+    private static Refusal? FindRefusal(TxnBody txn, int limit, int nestedLeft)
     {
-        var count = Math.Max(_compareCount, Math.Max(Success.Length, Failure.Length));
-        return count > limit
-            ? Refusal.TooManyOperations
-            : _compareRefusal ?? Check(Success, limit - count, nestedLeft) ?? Check(Failure, limit - count, nestedLeft);
+        var count = Math.Max(txn.Compares.Count(), Math.Max(txn.Success.Count(), txn.Failure.Count()));
+        if (count > limit) return Refusal.TooManyOperations;
+        foreach (var compare in txn.Compares)
+            if (compare.Interval.Start.IsEmpty)
+                return Refusal.NoKey;
+        return FindRefusal(txn.Success, limit - count, nestedLeft) ?? FindRefusal(txn.Failure, limit - count, nestedLeft);
+    }
+
+    private static Refusal? FindRefusal(RepeatedMessages<TxnOperation> branch, int limit, int nestedLeft)
+    {
+        // Nested txns have the usual limit along each path of a wide txn too.
+        foreach (var operation in branch)
+            if (operation.Kind == TxnOperationKind.Txn)
+                nestedLeft--;
+        if (nestedLeft < 0) return Refusal.TooManyOperations;
+
+        foreach (var operation in branch)
+        {
+            var refusal = operation.Kind == TxnOperationKind.Txn
+                ? FindRefusal(operation.Nested, limit, nestedLeft)
+                : operation.ReadTraits(out _);
+            if (refusal is not null) return refusal;
+        }
+
+        return null;
     }
 }

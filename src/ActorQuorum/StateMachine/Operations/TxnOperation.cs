@@ -3,7 +3,7 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>The kind of a txn operation. The values are the field numbers in etcd's RequestOp and ResponseOp.</summary>
-internal enum TxnOperationKind
+internal enum TxnOperationKind : byte
 {
     /// <summary>The client sent an empty operation.</summary>
     None = 0,
@@ -17,110 +17,65 @@ internal enum TxnOperationKind
     Txn = 4,
 }
 
-internal readonly struct TxnOperation
+/// <summary>The fields of a RequestOp. They form a oneof: if a client sends several, the last one wins.</summary>
+internal struct TxnOperation : IWireFields
 {
-    public TxnOperationKind Kind { get; private init; }
+    public TxnOperationKind Kind { get; private set; }
 
     /// <summary>The operation's message, as a slice of the txn request.</summary>
-    public ReadOnlyMemory<byte> Request { get; private init; }
+    public ReadOnlyMemory<byte> Request { get; private set; }
 
-    public TxnFields? Nested { get; private init; }
+    public readonly TxnBody Nested =>
+        Kind == TxnOperationKind.Txn ? new(Request) : throw new InvalidOperationException("This operation is not a txn.");
 
-    /// <summary>The reason why the operation is invalid, or null.</summary>
-    public Refusal? Refusal { get; private init; }
+    public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
+    {
+        var number = reader.Tag >> 3;
+        if ((WireType)(reader.Tag & 7) != WireType.Length || number > (uint)TxnOperationKind.Txn) return false;
+        Kind = (TxnOperationKind)number;
+        Request = reader.Bytes(message);
+        return true;
+    }
 
-    /// <summary>Whether the response contains keys, so that its size depends on the content of the store.</summary>
-    public bool ReturnsKeys { get; private init; }
+    /// <summary>Parses an operation that is not a nested txn. Returns why it is invalid, or null.</summary>
+    public readonly Refusal? ReadTraits(out OperationTraits traits)
+    {
+        Refusal? refusal;
+        switch (Kind)
+        {
+            case TxnOperationKind.Range:
+                refusal = RangeFields.Read(Request, out var range);
+                traits = new(ReturnsKeys: true, IsOnOneKey: range.Interval.IsSingle && range.Revision <= 0)
+                {
+                    DependsOnState = range.Revision != 0, IsSerializable = range.IsSerializable,
+                };
+                return refusal;
+            case TxnOperationKind.Put:
+                refusal = PutFields.Read(Request, out var put);
+                traits = new(put.WantsPrevious, IsOnOneKey: true) { DependsOnState = put.NeedsPrevious || put.Lease != 0 };
+                return refusal;
+            case TxnOperationKind.DeleteRange:
+                refusal = DeleteRangeFields.Read(Request, out var delete);
+                traits = new(delete.WantsPrevious, delete.Interval.IsSingle);
+                return refusal;
+            default:
+                // etcd has this error for an empty operation.
+                traits = default;
+                return Refusal.NoSuchKey;
+        }
+    }
+}
 
+/// <param name="ReturnsKeys">Whether the response contains keys, so that its size depends on the content of the store.</param>
+/// <param name="IsOnOneKey">Whether the operation uses only the newest version of one key.</param>
+internal readonly record struct OperationTraits(bool ReturnsKeys, bool IsOnOneKey)
+{
     /// <summary>
     /// Whether the operation can fail because of the store's state. That applies to a put with a lease, a put that keeps the old value or
     /// lease, and a range at a revision.
     /// </summary>
-    public bool DependsOnState { get; private init; }
+    public bool DependsOnState { get; init; }
 
     /// <summary>Whether the operation is a read that accepts this node's possibly stale state.</summary>
-    public bool IsSerializable { get; private init; }
-
-    /// <summary>Whether the operation uses only the newest version of one key.</summary>
-    public bool IsOnOneKey { get; private init; }
-
-    public TxnFields Inner => Nested ?? throw new InvalidOperationException("This operation is not a txn.");
-
-    /// <summary>Parses a RequestOp with up to <paramref name="depthLeft"/> levels of nesting. Returns false if it is malformed.</summary>
-    public static bool TryRead(ReadOnlyMemory<byte> message, int depthLeft, int limit, out TxnOperation operation)
-    {
-        operation = new TxnOperation { Refusal = Refusal.NoSuchKey };
-        var reader = new WireReader(message.Span);
-        while (reader.Next())
-        {
-            switch (reader.Tag)
-            {
-                // These fields form a oneof. If a client sends several, the last one wins, but all must be well-formed.
-                case 1 << 3 | (uint)WireType.Length:
-                case 2 << 3 | (uint)WireType.Length:
-                case 3 << 3 | (uint)WireType.Length:
-                case 4 << 3 | (uint)WireType.Length:
-                    var kind = (TxnOperationKind)(reader.Tag >> 3);
-                    operation = Read(kind, reader.Bytes(message), depthLeft, limit);
-                    break;
-                default:
-                    reader.Skip();
-                    break;
-            }
-
-            if (operation.Refusal == Refusal.MalformedMessage)
-            {
-                return false;
-            }
-        }
-
-        return !reader.IsDamaged;
-    }
-
-    private static TxnOperation Read(TxnOperationKind kind, ReadOnlyMemory<byte> request, int depthLeft, int limit)
-    {
-        Refusal? refusal = null;
-        TxnFields? nested = null;
-        bool returnsKeys = false, isSerializable = false, dependsOnState = false, isOnOneKey = false;
-        switch (kind)
-        {
-            case TxnOperationKind.Range:
-                refusal = RangeFields.Read(request, out var range);
-                returnsKeys = true;
-                isSerializable = range.IsSerializable;
-                dependsOnState = range.Revision != 0;
-                isOnOneKey = range.Interval.IsSingle && range.Revision <= 0;
-                break;
-            case TxnOperationKind.Put:
-                refusal = PutFields.Read(request, out var put);
-                returnsKeys = put.WantsPrevious;
-                dependsOnState = put.NeedsPrevious || put.Lease != 0;
-                isOnOneKey = true;
-                break;
-            case TxnOperationKind.DeleteRange:
-                refusal = DeleteRangeFields.Read(request, out var delete);
-                returnsKeys = delete.WantsPrevious;
-                isOnOneKey = delete.Interval.IsSingle;
-                break;
-            case TxnOperationKind.Txn when depthLeft > 0:
-                refusal = TxnFields.Parse(request, depthLeft - 1, limit, out nested) ? null : Refusal.MalformedMessage;
-                break;
-            default:
-                // The txn is nested too deeply. There is no need to parse it: the enclosing txns exceed the operation limit, so the
-                // request will be refused.
-                break;
-        }
-
-        return new TxnOperation
-        {
-            Kind = kind,
-            Request = request,
-            Nested = nested,
-            Refusal = refusal,
-            ReturnsKeys = returnsKeys,
-            DependsOnState = dependsOnState,
-            IsSerializable = isSerializable,
-            IsOnOneKey = isOnOneKey,
-        };
-    }
+    public bool IsSerializable { get; init; }
 }

@@ -13,12 +13,12 @@ internal readonly record struct WriteOutcome(Refusal? Refusal, EncodedAnswer Ans
 internal readonly record struct PreparedWrite(
     long Revision, Horizon Compacted, RevisionGaps Gaps, long AnswerLimitBytes, MemoryBudget? Memory)
 {
-    /// <summary>Applies a put, a delete or a txn. The request must be well-formed.</summary>
+    /// <summary>Applies a put, a delete or a txn. The request must be valid.</summary>
     /// <exception cref="ValueUnavailableException">The index is unchanged, except by a delete.</exception>
     public WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (kind == CommandKind.Put && PutFields.Read(request, out var put) is null) return Apply(index, put);
-        if (kind == CommandKind.Txn && TxnFields.Read(request, out var txn) is null) return Apply(index, txn);
+        if (kind == CommandKind.Txn && TxnFields.Parse(request, out var txn) is null) return Apply(index, txn);
         DeleteRangeFields.Read(request, out var delete);
         return KeyValueEdits.DeleteRange(index, delete, Revision + 1, AnswerLimitBytes, Memory, out var deleted) is { } answer
             ? new(null, answer, HasChanged: deleted > 0)
@@ -41,7 +41,7 @@ internal readonly record struct PreparedWrite(
         try
         {
             answer = run.Execute(txn, path);
-            return answer is null ? new(run.Refusal) : new(null, answer.Encode(Memory), run.HasChanged);
+            return answer is null ? new(run.Refusal) : new(null, answer.Encode(), run.HasChanged);
         }
         finally
         {

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
@@ -15,15 +14,18 @@ internal sealed class TxnPath
     private readonly RevisionGaps _gaps;
     private Refusal? _putRefusal;
     private Refusal? _rangeRefusal;
-    private List<(KeyInterval Keys, long Revision)>? _oldReads;
-    private int _operations;
+    private long _oldestRead = long.MaxValue;
+    private long _oldestJournalRead = long.MaxValue;
     private bool _writes;
     private bool _dependsOnWrites;
 
     private TxnPath(RevisionGaps gaps) => _gaps = gaps;
 
+    /// <summary>The number of operations in the chosen branches. A nested txn counts as one, besides its own operations.</summary>
+    public int Operations { get; private set; }
+
     /// <summary>Whether a range in the chosen branches reads a compacted revision.</summary>
-    public bool ReadsBelow(Horizon compacted) => _oldReads?.Exists(read => read.Revision < compacted.For(read.Keys)) == true;
+    public bool ReadsBelow(Horizon compacted) => _oldestRead < compacted.All || _oldestJournalRead < compacted.Highest;
 
     /// <summary>
     /// Whether the txn can fail after its first write. That happens if the response grows too large, or if a put sets <c>ignore_value</c>
@@ -37,7 +39,7 @@ internal sealed class TxnPath
     public static Refusal? Choose(TxnFields txn, IKeyReader index, long revision, Horizon compacted, RevisionGaps gaps, out TxnPath path)
     {
         path = new TxnPath(gaps);
-        path.Choose(txn, index, revision, compacted);
+        path.Choose(txn.Body, index, revision, compacted);
 
         // As in etcd, put errors take precedence over range errors.
         return path._putRefusal ?? path._rangeRefusal;
@@ -46,21 +48,23 @@ internal sealed class TxnPath
     /// <summary>Advances to the next txn in execution order, and returns whether its comparisons succeeded.</summary>
     public bool Next() => _branches.Dequeue();
 
-    private void Choose(TxnFields txn, IKeyReader index, long revision, Horizon compacted)
+    private void Choose(TxnBody txn, IKeyReader index, long revision, Horizon compacted)
     {
         var isSuccess = AllHold(txn.Compares, index);
         _branches.Enqueue(isSuccess);
-        foreach (ref readonly var operation in txn.Branch(isSuccess))
+        foreach (var operation in txn.Branch(isSuccess))
         {
+            OperationTraits traits = default;
+            if (operation.Kind != TxnOperationKind.Txn) operation.ReadTraits(out traits);
             switch (operation.Kind)
             {
                 case TxnOperationKind.Txn:
-                    Choose(operation.Inner, index, revision, compacted);
+                    Choose(operation.Nested, index, revision, compacted);
                     break;
-                case TxnOperationKind.Put when operation.DependsOnState:
+                case TxnOperationKind.Put when traits.DependsOnState:
                     _putRefusal ??= CheckPut(operation, index);
                     break;
-                case TxnOperationKind.Range when operation.DependsOnState:
+                case TxnOperationKind.Range when traits.DependsOnState:
                     _rangeRefusal ??= CheckRange(operation, revision, compacted);
                     break;
                 default:
@@ -70,8 +74,9 @@ internal sealed class TxnPath
             _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
 
             // Any operation can find that it needs an index file.
-            _dependsOnWrites |= index.HasFiles && (_operations++ > 0 || !operation.IsOnOneKey);
-            _dependsOnWrites |= operation.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && operation.DependsOnState);
+            _dependsOnWrites |= index.HasFiles && (Operations > 0 || !traits.IsOnOneKey);
+            _dependsOnWrites |= traits.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && traits.DependsOnState);
+            Operations++;
         }
     }
 
@@ -86,7 +91,7 @@ internal sealed class TxnPath
     private Refusal? CheckRange(in TxnOperation operation, long revision, Horizon compacted)
     {
         RangeFields.Read(operation.Request, out var range);
-        if (range.Revision > 0) (_oldReads ??= []).Add((range.Interval, range.Revision));
+        if (range.Revision > 0) RecordOldRead(range);
         return range.Revision > revision ? Refusal.FutureRevision
 
             // As in etcd, a negative revision is not treated as "newest" in this check, unlike in a standalone range.
@@ -94,9 +99,16 @@ internal sealed class TxnPath
             : null;
     }
 
-    private static bool AllHold(ReadOnlySpan<CompareFields> compares, IKeyReader index)
+    private void RecordOldRead(in RangeFields range)
     {
-        foreach (ref readonly var compare in compares)
+        _oldestRead = Math.Min(_oldestRead, range.Revision);
+        if (Horizon.IsJournal(range.Interval.Start.Span) || range.Interval.Contains(Horizon.JournalRoot))
+            _oldestJournalRead = Math.Min(_oldestJournalRead, range.Revision);
+    }
+
+    private static bool AllHold(RepeatedMessages<CompareFields> compares, IKeyReader index)
+    {
+        foreach (var compare in compares)
         {
             if (!compare.Holds(index))
             {

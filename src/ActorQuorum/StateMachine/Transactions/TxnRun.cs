@@ -10,17 +10,15 @@ internal sealed class TxnRun : IDisposable
     private readonly IKeyIndex? _editor;
     private readonly long _revision;
     private readonly MemoryBudget? _memory;
-    private MemoryBudget? _partMemory;
-    private long _partBytes;
-    private long _reservedBytes;
+    private TxnAnswer? _answer;
     private long _bytesLeft;
 
     /// <summary>Only a txn that writes needs an <see cref="IKeyIndex"/>.</summary>
     public TxnRun(IKeyReader index, long revision, long answerLimitBytes, MemoryBudget? memory)
     {
         _memory = memory;
-        _partMemory = memory?.ForParts;
-        (Index, _editor) = (index, index as IKeyIndex);
+        Index = index;
+        _editor = index as IKeyIndex;
         _revision = revision;
         _bytesLeft = answerLimitBytes;
     }
@@ -33,6 +31,8 @@ internal sealed class TxnRun : IDisposable
 
     private IKeyIndex Editor => _editor ?? throw new InvalidOperationException("A read-only txn cannot write.");
 
+    private MemoryBudget? PartMemory => _answer?.PartMemory;
+
     private long NewRevision => _revision + 1;
 
     private long CurrentRevision => HasChanged ? NewRevision : _revision;
@@ -41,78 +41,56 @@ internal sealed class TxnRun : IDisposable
     public TxnAnswer? Execute(TxnFields txn, TxnPath path)
     {
         var isSuccess = path.Next();
-        var answer = new TxnAnswer(isSuccess);
-        foreach (ref readonly var operation in txn.Branch(isSuccess))
-        {
-            if (operation.Kind == TxnOperationKind.Txn)
-            {
-                if (Execute(operation.Inner, path) is not { } nested)
-                {
-                    return null;
-                }
-
-                answer.Add(nested);
-                continue;
-            }
-
-            if (Execute(operation) is not { } result)
-            {
-                return null;
-            }
-
-            _bytesLeft -= operation.ReturnsKeys ? result.SizeBytes : 0;
-            if (_bytesLeft < 0)
-            {
-                Refusal = Refusal.AnswerTooLarge;
-                return null;
-            }
-
-            answer.Add(operation.Kind, CurrentRevision, Reserve(result));
-        }
-
-        return answer;
+        _answer = new(isSuccess, path.Operations, _revision, _memory);
+        return TryExecute(txn.Body.Branch(isSuccess), path, _answer) ? _answer : null;
     }
 
     /// <summary>Releases the memory reserved for the partial responses. Encode the full response first.</summary>
-    public void Dispose()
-    {
-        _memory?.Return(_reservedBytes);
-        _reservedBytes = 0;
-    }
+    public void Dispose() => _answer?.Dispose();
 
-    /// <summary>
-    /// Charges one operation's response to the memory budget. Once the budget is exhausted, the remaining operations still run, but only
-    /// the sizes of their responses are computed.
-    /// </summary>
-    private EncodedAnswer Reserve(EncodedAnswer part)
+    private bool TryExecute(RepeatedMessages<TxnOperation> branch, TxnPath path, TxnAnswer answer)
     {
-        if (_partMemory is null || part.SizeBytes == 0) return part;
-        _partBytes += part.SizeBytes;
-        if (part.IsWritten && _partBytes <= MemoryBudget.SmallBytes) return part;
-        if (part.IsWritten && _memory!.TryTake(part.SizeBytes))
+        foreach (var operation in branch)
         {
-            _reservedBytes += part.SizeBytes;
-            return part;
+            if (operation.Kind == TxnOperationKind.Txn)
+            {
+                var nested = answer.BeginNested(path.Next());
+                if (!TryExecute(operation.Nested.Branch(nested.IsSuccess), path, answer)) return false;
+                answer.EndNested(nested);
+                continue;
+            }
+
+            if (Execute(operation, out var returnsKeys) is not { } response) return false;
+            if (returnsKeys) _bytesLeft -= response.SizeBytes;
+            if (_bytesLeft < 0)
+            {
+                Refusal = Refusal.AnswerTooLarge;
+                return false;
+            }
+
+            answer.Add(operation.Kind, HasChanged, response);
         }
 
-        _partMemory = null;
-        return part with { Bytes = default };
+        return true;
     }
 
-    private EncodedAnswer? Execute(in TxnOperation operation)
+    private EncodedAnswer? Execute(in TxnOperation operation, out bool returnsKeys)
     {
         switch (operation.Kind)
         {
             case TxnOperationKind.Range:
                 RangeFields.Read(operation.Request, out var range);
+                returnsKeys = true;
                 return Range(range);
 
             case TxnOperationKind.Put:
                 PutFields.Read(operation.Request, out var put);
+                returnsKeys = put.WantsPrevious;
                 return Put(put);
 
             case TxnOperationKind.DeleteRange:
                 DeleteRangeFields.Read(operation.Request, out var delete);
+                returnsKeys = delete.WantsPrevious;
                 return DeleteRange(delete);
 
             default:
@@ -124,14 +102,14 @@ internal sealed class TxnRun : IDisposable
     {
         // Once the txn has written, a read at the txn's starting revision is a historical read.
         var readRevision = range.Revision <= 0 || range.Revision == CurrentRevision ? IKeyReader.Newest : range.Revision;
-        var payload = RangeAnswer.Encode(Index, range, readRevision, _bytesLeft, _partMemory, isQuery: _editor is null);
+        var payload = RangeAnswer.Encode(Index, range, readRevision, _bytesLeft, PartMemory, isQuery: _editor is null);
         Refusal = payload is null ? Refusal.AnswerTooLarge : null;
         return payload;
     }
 
     private EncodedAnswer? Put(in PutFields put)
     {
-        var payload = KeyValueEdits.Put(Editor, put, NewRevision, _partMemory);
+        var payload = KeyValueEdits.Put(Editor, put, NewRevision, PartMemory);
 
         // The put fails only if it sets ignore_value or ignore_lease for a key that this txn has deleted. etcd crashes in that case.
         Refusal = payload is null ? Refusal.NoSuchKey : null;
@@ -141,7 +119,7 @@ internal sealed class TxnRun : IDisposable
 
     private EncodedAnswer? DeleteRange(in DeleteRangeFields delete)
     {
-        var payload = KeyValueEdits.DeleteRange(Editor, delete, NewRevision, _bytesLeft, _partMemory, out var deleted);
+        var payload = KeyValueEdits.DeleteRange(Editor, delete, NewRevision, _bytesLeft, PartMemory, out var deleted);
         Refusal = payload is null ? Refusal.AnswerTooLarge : null;
         HasChanged |= deleted > 0;
         return payload;

@@ -46,7 +46,7 @@ public sealed class WideTxnTests
         foreach (var step in txn.Success) step.RequestPut.Value = ByteString.CopyFrom(new byte[100]);
         txn.Success.Add(s_puts.Success.Select(step => new RequestOp { RequestRange = new() { Key = step.RequestPut.Key } }));
 
-        TxnFields.Read(txn.ToByteArray(), TxnFields.WideLimit, out var fields).ShouldBeNull();
+        TxnFields.Parse(txn.ToByteArray(), TxnFields.WideLimit, out var fields).ShouldBeNull();
         RequestCost.IsExcessive(fields, new KeyValueStore().View.Keys, 1).ShouldBeFalse();
     }
 

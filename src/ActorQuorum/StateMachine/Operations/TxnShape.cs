@@ -1,0 +1,166 @@
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// What one pass over a txn finds out about it, including its nested txns. It has the same size for any request. An operation and a branch
+/// have a shape too, and the shape of a txn combines those of its two branches.
+/// </summary>
+internal struct TxnShape
+{
+    /// <summary>A branch that returns more keys than this needs an estimate of its cost.</summary>
+    private const int MaxUncountedValues = 2;
+
+    /// <summary>The limit on operations that the txn needs. A nested txn adds its own need to that of its parent.</summary>
+    public int Width { get; private set; }
+
+    /// <summary>The largest number of nested txns in the branches that lead to one operation.</summary>
+    public int Nesting { get; private set; }
+
+    /// <summary>The puts in all branches.</summary>
+    public int Puts { get; private set; }
+
+    /// <summary>The most puts that can run.</summary>
+    public int MaxPuts { get; private set; }
+
+    /// <summary>The most puts and deletes that can run.</summary>
+    public int MaxWrites { get; private set; }
+
+    /// <summary>Whether a comparison or an operation is invalid.</summary>
+    public bool HasInvalidPart { get; private set; }
+
+    /// <summary>Whether the txn or a nested txn has no operations, or any operation other than a serializable range.</summary>
+    public bool NeedsQuorum { get; private set; }
+
+    /// <summary>Whether the cost depends on the stored data, unlike that of a compare-and-swap.</summary>
+    public bool HasVariableCost { get; private set; }
+
+    /// <summary>Returns false if the message is malformed. Parts beyond a limit are not parsed, because the txn will be refused.</summary>
+    public static bool TryRead(ReadOnlyMemory<byte> message, int depthLeft, int limit, out TxnShape shape)
+    {
+        shape = default;
+        var compares = 0;
+        Branch success = default;
+        Branch failure = default;
+        var reader = new WireReader(message.Span);
+        while (reader.Next())
+        {
+            var isWellFormed = true;
+            switch (reader.Tag)
+            {
+                case TxnBody.CompareField << 3 | (uint)WireType.Length:
+                    var compare = reader.Bytes(message);
+                    compares++;
+                    isWellFormed = compares > limit || shape.TryAddCompare(compare);
+                    break;
+                case TxnBody.SuccessField << 3 | (uint)WireType.Length:
+                    isWellFormed = success.TryAdd(reader.Bytes(message), depthLeft, limit);
+                    break;
+                case TxnBody.FailureField << 3 | (uint)WireType.Length:
+                    isWellFormed = failure.TryAdd(reader.Bytes(message), depthLeft, limit);
+                    break;
+                default:
+                    reader.Skip();
+                    break;
+            }
+
+            if (!isWellFormed) return false;
+        }
+
+        shape.AddAlternative(success.Shape);
+        shape.AddAlternative(failure.Shape);
+        shape.Width += Math.Max(compares, Math.Max(success.Operations, failure.Operations));
+        shape.NeedsQuorum |= success.Operations + failure.Operations == 0;
+        return !reader.IsDamaged;
+    }
+
+    private static bool TryRead(in TxnOperation operation, int depthLeft, int limit, out TxnShape shape, out bool returnsKeys)
+    {
+        shape = default;
+        returnsKeys = false;
+        if (operation.Kind == TxnOperationKind.Txn)
+        {
+            var isWellFormed = depthLeft == 0 || TryRead(operation.Request, depthLeft - 1, limit, out shape);
+            shape.HasVariableCost = true;
+            return isWellFormed;
+        }
+
+        var refusal = operation.ReadTraits(out var traits);
+        returnsKeys = traits.ReturnsKeys;
+        shape.Puts = operation.Kind == TxnOperationKind.Put ? 1 : 0;
+        shape.MaxPuts = shape.Puts;
+        shape.MaxWrites = operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange ? 1 : 0;
+        shape.HasInvalidPart = refusal is not null;
+        shape.NeedsQuorum = !traits.IsSerializable;
+        shape.HasVariableCost = !traits.IsOnOneKey;
+        return refusal != Refusal.MalformedMessage;
+    }
+
+    private bool TryAddCompare(ReadOnlyMemory<byte> message)
+    {
+        var refusal = CompareFields.Read(message, out var compare);
+        HasInvalidPart |= refusal is not null;
+        HasVariableCost |= !compare.Interval.IsSingle;
+        return refusal != Refusal.MalformedMessage;
+    }
+
+    private void AddAlternative(in TxnShape branch)
+    {
+        MaxPuts = Math.Max(MaxPuts, branch.MaxPuts);
+        MaxWrites = Math.Max(MaxWrites, branch.MaxWrites);
+        AddPart(branch);
+    }
+
+    private void AddStep(in TxnShape operation)
+    {
+        MaxPuts += operation.MaxPuts;
+        MaxWrites += operation.MaxWrites;
+        AddPart(operation);
+    }
+
+    private void AddPart(in TxnShape part)
+    {
+        Width = Math.Max(Width, part.Width);
+        Nesting = Math.Max(Nesting, part.Nesting);
+        Puts += part.Puts;
+        HasInvalidPart |= part.HasInvalidPart;
+        NeedsQuorum |= part.NeedsQuorum;
+        HasVariableCost |= part.HasVariableCost;
+    }
+
+    private struct Branch
+    {
+        private TxnShape _steps;
+        private int _nestedTxns;
+        private int _values;
+
+        public int Operations { get; private set; }
+
+        public readonly TxnShape Shape => _steps with
+        {
+            Nesting = _steps.Nesting + _nestedTxns,
+            HasVariableCost = _steps.HasVariableCost || _values > MaxUncountedValues,
+        };
+
+        /// <summary>Adds a RequestOp. Only its last field counts, but all must be well-formed.</summary>
+        public bool TryAdd(ReadOnlyMemory<byte> message, int depthLeft, int limit)
+        {
+            if (Operations > limit) return true;
+            Operations++;
+            TxnOperation operation = default;
+            var shape = new TxnShape { HasInvalidPart = true };
+            var returnsKeys = false;
+            var reader = new WireReader(message.Span);
+            while (reader.Next())
+            {
+                if (!operation.TryReadField(ref reader, message)) reader.Skip();
+                else if (!TryRead(operation, depthLeft, limit, out shape, out returnsKeys)) return false;
+            }
+
+            _steps.AddStep(shape);
+            if (operation.Kind == TxnOperationKind.Txn) _nestedTxns++;
+            if (returnsKeys) _values++;
+            return !reader.IsDamaged;
+        }
+    }
+}
