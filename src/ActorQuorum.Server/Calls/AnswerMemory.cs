@@ -22,6 +22,8 @@ internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
 
     private const int MaxWaits = 4;
 
+    public MemoryBudget Budget => budget;
+
     /// <summary>
     /// Reserves memory for an encoded response until the call completes. A large one is then sent as a <see cref="LongAnswer"/>.
     /// </summary>

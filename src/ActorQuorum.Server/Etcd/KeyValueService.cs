@@ -3,6 +3,7 @@ using ActorQuorum.Node;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -76,7 +77,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
                 CallAccess.ThrowIf(RangeFields.Read(message, out var range));
                 return range.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
             case CommandKind.Txn:
-                CallAccess.ThrowIf(TxnFields.Read(message, MaxTxnOperations, out var txn));
+                CallAccess.ThrowIf(TxnFields.Parse(message, MaxTxnOperations, out var txn));
+                CheckConflicts(txn);
                 if (txn.IsWide) request = [.. new byte[Command.PrefixBytes], .. TxnFields.WideMark, .. message.Span];
                 return !txn.IsReadOnly ? null : txn.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
             default:
@@ -88,6 +90,12 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
                 });
                 return null;
         }
+    }
+
+    private void CheckConflicts(TxnFields txn)
+    {
+        using var reservation = HttpBody.ReserveWork(txn.ConflictCheckBytes, memory.Budget);
+        if (txn.HasConflict()) throw Refusal.DuplicateKey.ToException();
     }
 
     private async ValueTask<StoreAnswer> RepeatAsync(StoreRequest query, HttpContext http, CancellationToken cancellationToken)

@@ -1,5 +1,7 @@
 using System.Text;
+using ActorQuorum.Platform;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Http;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
@@ -17,12 +19,13 @@ internal static class GatewayJson
     private static readonly UTF8Encoding s_utf8 = new(encoderShouldEmitUTF8Identifier: false);
 
     /// <summary>Parses a message. Empty input is treated as an empty message.</summary>
-    /// <exception cref="RpcException">The text is not a message of this type.</exception>
-    public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type)
+    /// <exception cref="RpcException">The text is not a message of this type, or the budget has no room to parse it.</exception>
+    public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type, MemoryBudget budget)
     {
         json = Base64Spelling.Normalize(json, type);
         var values = json.Length > LargeValues.MinBytes ? new LargeValues() : null;
         if (values is not null) json = values.Extract(json);
+        using var memory = HttpBody.ReserveWork(JsonParserMemory.Estimate(json), budget);
         var text = json.Trim(" \t\r\n"u8).IsEmpty ? "{}" : Encoding.UTF8.GetString(json);
         try
         {

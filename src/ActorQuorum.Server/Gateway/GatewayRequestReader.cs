@@ -41,7 +41,7 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
             if (length > 0)
             {
                 var document = read.Buffer.Slice(0, length);
-                Current = GatewayJson.Read(document.ToArray(), type);
+                Current = GatewayJson.Read(document.ToArray(), type, budget);
                 Tally?.RecordReceived(Current.CalculateSize());
                 body.AdvanceTo(document.End);
                 Dispose();

@@ -203,7 +203,7 @@ internal sealed class JsonGateway(
         try
         {
             budget.RecordArrays(body.Bytes.Length, count: 2);
-            return GatewayJson.Read(body.Bytes, method.Descriptor.InputType);
+            return GatewayJson.Read(body.Bytes, method.Descriptor.InputType, budget);
         }
         finally
         {

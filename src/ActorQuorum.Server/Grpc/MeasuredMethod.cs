@@ -14,6 +14,7 @@ internal static class MeasuredMethod
     public static Method<TRequest, TResponse> Create<TRequest, TResponse>(Method<TRequest, TResponse> method, MethodTally tally)
     {
         var (requests, answers) = (method.RequestMarshaller, method.ResponseMarshaller);
+        var parser = new RequestParser<TRequest>(requests);
         return new(
             method.Type, method.ServiceName, method.Name,
             new(requests.ContextualSerializer, Read), new(Write, answers.ContextualDeserializer));
@@ -21,7 +22,7 @@ internal static class MeasuredMethod
         TRequest Read(DeserializationContext context)
         {
             tally.RecordReceived(context.PayloadLength);
-            return requests.ContextualDeserializer(context);
+            return parser.Parse(context);
         }
 
         void Write(TResponse answer, SerializationContext context)

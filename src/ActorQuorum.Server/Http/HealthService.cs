@@ -36,7 +36,7 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
 
     private static Method<HealthCheckRequest, HealthCheckResponse> Describe(MethodType type, string name) => new(
         type, Health.Descriptor.FullName, name,
-        Marshallers.Create(request => request.ToByteArray(), HealthCheckRequest.Parser.ParseFrom),
+        Marshallers.Create(request => request.ToByteArray(), HealthCheckRequest.Parser.WithDiscardUnknownFields(true).ParseFrom),
         Marshallers.Create(response => response.ToByteArray(), HealthCheckResponse.Parser.ParseFrom));
 
     private async Task<HealthCheckResponse> CheckAsync(string service, ServerCallContext call)

@@ -29,6 +29,14 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
             $"actorquorum: the request needs {sizeBytes} bytes, but this member has memory for {budget.MaxRequestBytes}; "
             + "send less at a time, or raise limits.client-memory and the memory of the process");
 
+    /// <summary>Reserves the memory for parsing or checking a request. Returns null if it is too little to count.</summary>
+    /// <exception cref="RpcException">There is not enough memory.</exception>
+    public static MemoryReservation? ReserveWork(long sizeBytes, MemoryBudget budget)
+    {
+        if (sizeBytes <= MemoryBudget.SmallBytes) return null;
+        return budget.TryTakeRequest(sizeBytes) ? new(budget, sizeBytes) : throw GetRefusal(sizeBytes, budget).ToException();
+    }
+
     public async ValueTask<Status> ReadAsync(PipeReader reader, long? declaredBytes, CancellationToken cancellationToken)
     {
         if (EnsureCapacity(declaredBytes ?? 0) is { StatusCode: not StatusCode.OK } error)

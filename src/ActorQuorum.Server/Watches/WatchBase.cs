@@ -1,6 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Errors;
+using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
@@ -10,6 +11,9 @@ internal abstract class WatchBase
 {
     // A request has only one field today. The limit leaves room for newer clients.
     private const int MaxFields = 8;
+
+    // Unknown fields would take 40 times their size.
+    private static readonly MessageParser<WatchRequest> s_parser = WatchRequest.Parser.WithDiscardUnknownFields(true);
 
     private static readonly Marshaller<WatchRequest> s_requests = new(
         static (_, _) => throw new NotSupportedException(), static context => Parse(context.PayloadAsNewBuffer()));
@@ -21,10 +25,10 @@ internal abstract class WatchBase
         service.Watch);
 
     /// <exception cref="RpcException">The request has too many fields.</exception>
-    /// <exception cref="Google.Protobuf.InvalidProtocolBufferException">The request is malformed.</exception>
+    /// <exception cref="InvalidProtocolBufferException">The request is malformed.</exception>
     public static WatchRequest Parse(byte[] request) => WireReader.ExceedsFieldCount(request, MaxFields)
         ? throw new Status(StatusCode.InvalidArgument, $"actorquorum: a watch request has more than {MaxFields} fields").ToException()
-        : WatchRequest.Parser.ParseFrom(request);
+        : s_parser.ParseFrom(request);
 
     public abstract Task Watch(
         IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context);

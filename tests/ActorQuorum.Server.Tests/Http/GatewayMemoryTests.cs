@@ -69,7 +69,7 @@ public sealed class GatewayMemoryTests
         var json = System.Text.Encoding.UTF8.GetBytes(txn.ToString());
 
         var allocatedBytes = GC.GetAllocatedBytesForCurrentThread();
-        var parsed = GatewayJson.Read(json, TxnRequest.Descriptor);
+        var parsed = GatewayJson.Read(json, TxnRequest.Descriptor, MemoryBudget.Unlimited);
 
         (GC.GetAllocatedBytesForCurrentThread() - allocatedBytes).ShouldBeLessThan(8 * ValueBytes);
         parsed.Equals(txn).ShouldBeTrue();
