@@ -1,5 +1,6 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
@@ -38,7 +39,7 @@ internal sealed class HeapWatch : IDuty
         var values = _node.View.Values;
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes)
             + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.Found.MaxBytes;
-        var (nodes, othersBytes) = account.Report(this, heldBytes);
+        var (nodes, othersBytes) = account.Report(this, heldBytes + MessageTickets.MaxHeldBytes);
 
         // The node can fail on another thread during this tick.
         if (_lifetime.HasEnded) account.Remove(this);

@@ -20,6 +20,9 @@ internal sealed class MessageTickets(TimeProvider time) : IExtension
 {
     public const int Slots = 32;
 
+    /// <summary>The most memory that the slots can hold. The heap account always includes it.</summary>
+    public const int MaxHeldBytes = Slots * MaxIncomingBytes;
+
     /// <summary>A slot is reused after this time. Its connection has timed out by then.</summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
 
