@@ -17,6 +17,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
     private const int FirstPageIds = 32;
 
+    private static readonly TimeSpan s_minScanPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_maxScanPause = TimeSpan.FromMinutes(1);
+
     private readonly StoreReader _reader = new(store, waitsForQuorum: isLive);
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
@@ -91,9 +94,11 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public async IAsyncEnumerable<IEnumerable<string>> PersistenceIdsAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        var (range, returnedRevision) = (PersistenceKeys.WithPrefix(keys.Ids), 0L);
+        var range = PersistenceKeys.WithPrefix(keys.Ids);
+        var returnedRevision = 0L;
         while (true)
         {
+            var startedAt = Scheduler.Time.GetTimestamp();
             var (_, revision) = await _reader.GetAsync(keys.LastWrite, cancellationToken).AnyContext();
             await foreach (var page in _reader.ReadPagesAsync(range, FirstPageIds, cancellationToken).AnyContext())
             {
@@ -102,6 +107,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             }
 
             if (!isLive) yield break;
+            var scanTime = Scheduler.Time.GetElapsedTime(startedAt);
             returnedRevision = revision;
             await foreach (var changes in _reader.WatchAsync(range, revision, cancellationToken).AnyContext())
             {
@@ -109,6 +115,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 yield return changes.Changes.Where(change => !change.IsDelete)
                     .Select(change => new PackedReader(change.Entry!.ToMessage()).Text());
             }
+
+            // If a scan outlasts the journal's history, the watch fails at once, and will do so after the next scan too.
+            var pause = TimeSpan.FromTicks(Math.Clamp(scanTime.Ticks, s_minScanPause.Ticks, s_maxScanPause.Ticks));
+            await Task.Delay(pause, Scheduler.Time, cancellationToken).AnyContext();
         }
     }
 
