@@ -102,6 +102,22 @@ tests:
           - { labels: '{alertname="ActorQuorumDiskFull", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumStoreNearlyFull", instance="a"}', value: 1 }
 
+  - name: refused writes are critical, unless a compaction soon makes room
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="no-space"}', values: 0 1 0 1x10 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="journal-full"}', values: 0x2 1x10 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: []
+      - expr: count by (alertname, instance, severity) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumWritesRefused", instance="a", severity="critical"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumWritesRefused", instance="b", severity="critical"}', value: 1 }
+
   - name: one store nears its disk quota, and another has none, but finds damage
     interval: 1m
     input_series:

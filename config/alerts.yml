@@ -79,6 +79,14 @@ groups:
           summary: "The disk of {{ $labels.instance }} is nearly full."
           description: Free some space. Until then, the cluster refuses puts.
 
+      - alert: ActorQuorumWritesRefused
+        expr: actorquorum_problem{kind=~"no-space|journal-full"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}, so the cluster refuses writes."
+          description: Run aq doctor to see which quota or disk is full. Delete keys or events, or raise that limit.
+
       - alert: ActorQuorumStoreNearlyFull
         expr: actorquorum_state_size_bytes / actorquorum_state_quota_bytes > 0.9
         for: 10m

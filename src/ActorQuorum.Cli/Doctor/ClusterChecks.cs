@@ -128,21 +128,21 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return check;
     }
 
-    /// <summary>etcd's status has no field for alarms, but lists them among its errors.</summary>
     private Check CheckAlarms()
     {
-        const string Mark = "alarm:";
         var check = new Check("alarms");
-        var alarms = _answering.SelectMany(member => member.Status!.Errors)
-            .Where(error => error.Contains(Mark, StringComparison.Ordinal) && !error.StartsWith("actorquorum:", StringComparison.Ordinal))
-            .Select(error => error[(error.IndexOf(Mark, StringComparison.Ordinal) + Mark.Length)..].Trim()).Distinct().ToList();
+        var alarms = _answering.SelectMany(member => member.Status!.Errors).Select(ReportedAlarm.Parse).OfType<ReportedAlarm>()
+            .Select(alarm => alarm.Name).Distinct().ToList();
         check.Facts.AddRange(alarms.DefaultIfEmpty("none"));
+
+        // etcd and earlier releases do not report the cause.
+        if (_problems.Exists(problem => problem.Kind == ProblemKind.NoSpace.ToName())) alarms.Remove("NOSPACE");
         foreach (var alarm in alarms)
             check.Fail(
                 $"The alarm {alarm} is active.",
                 (alarm == "NOSPACE" ? "Delete keys, free disk space, or raise the quota" : "Check the members' logs")
                 + " (docs/operate/troubleshooting.md). If a client has activated it, run `etcdctl alarm disarm`.");
-        return check;
+        return TakeProblems(check, ProblemKind.NoSpace, ProblemKind.JournalFull);
     }
 
     private Check CheckLag()

@@ -35,7 +35,7 @@ internal sealed class HealthReport
         foreach (var alarm in alarms.Raised) Add(alarm, isActivatedByClient: false);
         CheckMembers(status.FeatureLevel);
         CheckReleases(status.FeatureLevel);
-        CheckProblems();
+        CheckProblems(alarms);
         (Health, Headline, Explanation) = leaderless is { } time ? WithoutLeader(time) : WhileStarting(status) ?? WithLeader();
         _notices.Sort((one, other) => other.Severity.CompareTo(one.Severity));
     }
@@ -149,13 +149,18 @@ internal sealed class HealthReport
                 $"The level rises once a newer release runs on {awaited}. After that, no member can go back.");
     }
 
-    private void CheckProblems()
+    private void CheckProblems(AlarmSet alarms)
     {
         foreach (var member in _members)
         {
             if (member.Summary is not { } summary) continue;
             var name = _getName(member.Info.Id);
-            foreach (var problem in summary.Problems) Add(Health.Impaired, problem.Description, problem.Remedy);
+            foreach (var problem in summary.Problems)
+            {
+                // The notice of the alarm already names the cause.
+                if (!problem.Is(ProblemKind.NoSpace)) Add(Health.Impaired, problem.Description, problem.Remedy);
+                else if (!alarms.HasNoSpace) Add(Health.Bad, problem.Description, problem.Remedy);
+            }
 
             // Damage that remains is one of the problems, so this notice does not change the cluster's health.
             if (summary.DamagedValues > 0)

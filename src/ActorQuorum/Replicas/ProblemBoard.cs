@@ -33,6 +33,12 @@ internal enum ProblemKind
 
     /// <summary>The node has not applied entries that were committed long ago.</summary>
     ApplyingBehind = 24,
+
+    /// <summary>The cluster refuses puts. The probes have the NOSPACE alarm for this, so it fails none of them.</summary>
+    NoSpace = 40,
+
+    /// <summary>The node leads, and refuses events and snapshots to leave room for leases and locks.</summary>
+    JournalFull = 41,
 }
 
 /// <param name="Kind">The kind of problem.</param>

@@ -73,7 +73,8 @@ internal static class MessageGenerators
         select (PeerMessage)new SnapshotProgress(transfer, offset, receipt, detail),
         Gen.Constant((PeerMessage)Greeting.Instance),
         from kind in Gen.Elements(Enum.GetValues<Shortage>()) select (PeerMessage)new SpaceShortage(kind),
-        from bytes in Gen.Choose(0, int.MaxValue) select (PeerMessage)new DiskLimit(bytes),
+        from bytes in Gen.Choose(0, int.MaxValue)
+        select (PeerMessage)new DiskLimit(bytes) { KeyQuotaBytes = bytes / 2, StoreQuotaBytes = bytes % 3 },
         from number in Number from values in WantedValues.ListOf() select (PeerMessage)new ValueRequest(number, [.. values]),
         from number in Number from count in Gen.Choose(0, 3) from pieces in Pieces.ListOf(count)
         select (PeerMessage)new ValueReply(number, [.. pieces]),

@@ -1,4 +1,3 @@
-using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
@@ -11,9 +10,7 @@ internal static class StoreFailure
         var remedy = cause.Error switch
         {
             QuorumError.NoSpace =>
-                $" The store is full. Akka.Persistence can write while live data takes less than {PersistenceQuota.SharePercent} % of "
-                + $"storage.quota and of storage.disk-quota, and {PersistenceQuota.DiskSharePercent} % of the room on the smallest disk. "
-                + "Delete events or snapshots, raise the quota that is full, or free disk space.",
+                " The store is full. Delete events or snapshots, raise the quota that is full, or free disk space.",
             QuorumError.TooLarge => " Set max-write-size and chunk-size below the nodes' limits.request-size, or raise that limit.",
             QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable when !EtcdErrors.IsStarting(cause.Message) =>
                 " The cluster may have no quorum. Check that a majority of the nodes is running.",

@@ -57,24 +57,23 @@ internal static class StatusCommand
         try
         {
             var status = await etcd.StatusAsync(endpoint);
-            return new Row(endpoint.Address, await GetNameAsync(etcd, endpoint, status), status, null);
+            return new Row(endpoint.Address, status, null) { Members = await GetMembersAsync(etcd, endpoint) };
         }
         catch (CallFailedException e)
         {
-            return new Row(endpoint.Address, "", null, e.Message);
+            return new Row(endpoint.Address, null, e.Message);
         }
     }
 
-    private static async Task<string> GetNameAsync(EtcdClient etcd, Endpoint endpoint, StatusResponse status)
+    private static async Task<IReadOnlyList<Member>> GetMembersAsync(EtcdClient etcd, Endpoint endpoint)
     {
-        var id = status.Header.MemberId;
         try
         {
-            return (await etcd.MembersAsync(endpoint)).Members.FirstOrDefault(member => member.ID == id)?.Name ?? Show.Id(id);
+            return (await etcd.MembersAsync(endpoint)).Members;
         }
         catch (CallFailedException)
         {
-            return Show.Id(id);
+            return [];
         }
     }
 
@@ -135,7 +134,10 @@ internal static class StatusCommand
         const string Prefix = "actorquorum: ";
         if (row.Status is not { } status) return;
         foreach (var error in status.Errors.Except(["etcdserver: no leader", .. status.Problems.Select(each => Prefix + each.ToLine())]))
-            Console.WriteLine($"{row.Name}: {(error.StartsWith(Prefix, StringComparison.Ordinal) ? error[Prefix.Length..] : error)}");
+        {
+            var text = error.StartsWith(Prefix, StringComparison.Ordinal) ? error[Prefix.Length..] : error;
+            Console.WriteLine($"{row.Name}: {ReportedAlarm.Parse(error)?.Describe(row.GetName) ?? text}");
+        }
     }
 
     private static string[] Cells(Row row, StatusResponse status) =>
@@ -213,5 +215,12 @@ internal static class StatusCommand
     /// <summary>Returns an error code if no node knows a leader, so that a script can poll until one is elected.</summary>
     private static int GetExitCode(Row[] rows) => rows.Any(row => row.Status is { Leader: not 0 }) ? ExitCode.Ok : ExitCode.NoQuorum;
 
-    private sealed record Row(string Address, string Name, StatusResponse? Status, string? Reason);
+    private sealed record Row(string Address, StatusResponse? Status, string? Reason)
+    {
+        public IReadOnlyList<Member> Members { get; init; } = [];
+
+        public string Name => Status is null ? "" : GetName(Status.Header.MemberId);
+
+        public string GetName(ulong id) => Members.FirstOrDefault(member => member.ID == id)?.Name ?? Show.Id(id);
+    }
 }

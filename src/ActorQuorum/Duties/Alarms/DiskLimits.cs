@@ -36,11 +36,16 @@ internal sealed class DiskLimits(DutyContext context)
 
     public long LimitBytes => Math.Min(OwnBytes, _others.Bytes);
 
+    /// <summary>The member whose disk sets <see cref="LimitBytes"/>.</summary>
+    public MemberId Smallest => OwnBytes <= _others.Bytes ? _node.Self : _others.Member;
+
+    public MemberQuotas Quotas { get; } = new(context);
+
     public bool IsOwnReached => FootprintBytes >= OwnBytes;
 
     public bool IsReached => FootprintBytes >= LimitBytes;
 
-    private long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
+    public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
     private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
 
@@ -70,8 +75,10 @@ internal sealed class DiskLimits(DutyContext context)
     /// For the time that a member is down, its highest limit counts, because other files may have filled its disk before it was stopped. A
     /// limit that the store had already exceeded cannot be kept, so stopping such a member ends the refusals.
     /// </summary>
-    public void OnReport(MemberId from, long bytes)
+    public void OnReport(MemberId from, DiskLimit report)
     {
+        var bytes = report.Bytes;
+        Quotas.OnReport(from, report);
         var highest = _reports.GetValueOrDefault(from).HighestBytes;
         _reports[from] = new(bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
         FindSmallest();
@@ -82,10 +89,9 @@ internal sealed class DiskLimits(DutyContext context)
     {
         ForgetUnlimited();
         FindSmallest();
-        if (_node.Disk is not { } disk) return;
-        UpdateProblem(disk);
-        if (disk.LimitBytes is not (< long.MaxValue and var limitBytes)) return;
-        if (context.Now >= _nextMeasurement)
+        if (_node.Disk is { } disk) UpdateProblem(disk);
+        if (Quotas.CreateReport(OwnBytes) is not { } report) return;
+        if (OwnBytes < long.MaxValue && context.Now >= _nextMeasurement)
         {
             _nextMeasurement = context.Now + s_reportPeriod;
             context.Tell(new MeasureSpace());
@@ -94,7 +100,7 @@ internal sealed class DiskLimits(DutyContext context)
         foreach (var member in context.MemberIds)
         {
             var isDue = member != _node.Self && context.Now >= _nextReports.GetValueOrDefault(member);
-            if (isDue && _node.GetSupportedLevel(member) >= FeatureLevel.LostValues && _node.Peers.Send(member, new DiskLimit(limitBytes)))
+            if (isDue && _node.GetSupportedLevel(member) >= FeatureLevel.LostValues && _node.Peers.Send(member, report))
                 _nextReports[member] = context.Now + s_reportPeriod;
         }
     }
@@ -128,6 +134,7 @@ internal sealed class DiskLimits(DutyContext context)
                 _others = (member, bytes, isSilent);
         }
 
+        Quotas.KeepOnly(_reports.Keys);
         _node.Disk?.ClusterLimitBytes = LimitBytes;
     }
 

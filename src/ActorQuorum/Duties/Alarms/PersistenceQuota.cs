@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
@@ -9,34 +9,89 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Duties.Alarms;
 
 /// <summary>Stops Akka.Persistence before the store is full, so that a growing journal leaves room for leases and locks.</summary>
-internal static class PersistenceQuota
+internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
 {
     /// <summary>The share of each quota that live data may reach. Early compaction needs some room below its own 75 %.</summary>
-    public const int SharePercent = 70;
+    private const int SharePercent = 70;
 
-    /// <summary>The share of the disk limit that live data may reach. It is above 80 %, so that members warn first.</summary>
-    public const int DiskSharePercent = 90;
+    /// <summary>A tenth of the disk limit is kept. Members warn at 80 %, and so before the journal stops.</summary>
+    private const int KeptDiskDivisor = 10;
+
+    /// <summary>A disk starts a compaction only when there is much history. The room that is kept must hold that history.</summary>
+    private const long MinKeptDiskBytes = 48 << 20;
+
+    private const int MaxKeys = SpaceAlarms.MaxKeys / 10 * 9;
+
+    private enum Cause
+    {
+        None,
+        LowDisk,
+        KeyQuota,
+        StoreQuota,
+        KeyCount,
+        Disk,
+        DiskWithHistory,
+    }
+
+    /// <summary>The room on the smallest disk that is kept for other keys. A journal gets at least half of a tiny disk.</summary>
+    private long KeptDiskBytes => Math.Min(Math.Max(disks.LimitBytes / KeptDiskDivisor, MinKeptDiskBytes), disks.LimitBytes / 2);
 
     /// <summary>Refuses a command that adds data to a journal. It is decoded only while space is short.</summary>
-    public static Hold? Admit(ReadOnlyMemory<byte> command, PublishedState state, long diskLimitBytes, bool isDiskLow)
+    /// <param name="command">The command.</param>
+    /// <param name="isFreeing">Whether a compaction is about to free the history.</param>
+    public Hold? Admit(ReadOnlyMemory<byte> command, bool isFreeing)
     {
-        var index = state.View.Keys;
-        var (liveBytes, limitBytes) = (index.Sizes.LatestBytes, state.QuotaBytes / 100 * SharePercent);
-        var isWithinMemory = liveBytes < limitBytes || !state.CountsAllKeys;
-        var setting = isWithinMemory ? "storage.disk-quota" : "storage.quota";
-        if (isWithinMemory) (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestDiskBytes, state.DiskQuotaBytes / 100 * SharePercent);
-        if (liveBytes < limitBytes)
-        {
-            // Keys count twice on a disk, as in PublishedState.FootprintBytes.
-            (liveBytes, limitBytes) = (liveBytes + index.Sizes.LatestBytes, diskLimitBytes / 100 * DiskSharePercent);
-            setting = "the room on the smallest disk";
-        }
+        var cause = FindCause();
+        if (cause == Cause.None || !Grows(command, context.State.View.Keys)) return null;
+        var reason = Describe(cause);
+        var canWait = cause == Cause.DiskWithHistory && isFreeing;
+        if (!canWait)
+            context.Node.View.Problems.Set(new(
+                ProblemKind.JournalFull, $"The leader {context.Node.Name} refuses events and snapshots, because {reason}.",
+                "Delete events or snapshots, raise the quota that is full, or enlarge the disk."));
+        return new(QuorumError.NoSpace, reason, canWait);
+    }
 
-        if ((liveBytes < limitBytes && !isDiskLow) || !Grows(command, index)) return null;
-        var reason = isDiskLow
-            ? "the leader's disk has less than twice storage.reserve free, which is kept for leases and locks"
-            : $"the store has {liveBytes} bytes of live data, and {setting} above {limitBytes} is kept for leases and locks";
-        return new(QuorumError.NoSpace, reason, CanWait: false);
+    /// <summary>Clears the problem that a refusal has raised, once its cause has ended.</summary>
+    public void Update()
+    {
+        if (!context.IsLeading || FindCause() == Cause.None) context.Node.View.Problems.Clear(ProblemKind.JournalFull);
+    }
+
+    private static long GetShare(MemberLimit quota) => quota.Bytes / 100 * SharePercent;
+
+    private Cause FindCause()
+    {
+        var index = context.State.View.Keys;
+        if (context.Node.Disk is { IsNearReserve: true }) return Cause.LowDisk;
+        if (index.Sizes.LatestBytes >= GetShare(disks.Quotas.Keys)) return Cause.KeyQuota;
+        if (index.Sizes.LatestBytes + index.Sizes.LatestDiskBytes >= GetShare(disks.Quotas.Store)) return Cause.StoreQuota;
+        if (index.Live >= MaxKeys) return Cause.KeyCount;
+        var keptBytes = KeptDiskBytes;
+        if (context.State.FootprintBytes - index.Sizes.History.Sum >= disks.LimitBytes - keptBytes) return Cause.Disk;
+
+        // The journal's own history must not take all the room that is kept.
+        return disks.FootprintBytes >= disks.LimitBytes - (keptBytes / 4) ? Cause.DiskWithHistory : Cause.None;
+    }
+
+    private string Describe(Cause cause)
+    {
+        const string Kept = "is kept for leases and locks";
+        var sizes = context.State.View.Keys.Sizes;
+        var disk = $"the room on the disk of {context.Node.NameOf(disks.Smallest)}";
+        return cause switch
+        {
+            Cause.LowDisk => $"the disk of {context.Node.Name} has less than twice storage.reserve free, which {Kept}",
+            Cause.KeyQuota => DescribeQuota(sizes.LatestBytes, "storage.quota", disks.Quotas.Keys),
+            Cause.StoreQuota => DescribeQuota(sizes.LatestBytes + sizes.LatestDiskBytes, "storage.disk-quota", disks.Quotas.Store),
+            Cause.KeyCount => $"the store has {MaxKeys} keys, and the room for more {Kept}",
+            Cause.Disk => $"the store needs {context.State.FootprintBytes - sizes.History.Sum} bytes without its history, "
+                + $"and {disk} above {disks.LimitBytes - KeptDiskBytes} {Kept}",
+            _ => $"the store needs {disks.FootprintBytes} bytes until its history is compacted, and the rest of {disk} {Kept}",
+        };
+
+        string DescribeQuota(long liveBytes, string setting, MemberLimit quota) => $"the store has {liveBytes} bytes of live data, "
+            + $"and {setting} of {context.Node.NameOf(quota.Member)} above {GetShare(quota)} {Kept}";
     }
 
     private static bool Grows(ReadOnlyMemory<byte> command, IKeyReader index) =>
@@ -45,22 +100,24 @@ internal static class PersistenceQuota
             CommandKind.Append => true,
             _ when request.Span.IndexOf(Horizon.JournalRoot) < 0 => false,
             CommandKind.Put => PutGrows(request, index),
-            CommandKind.Txn => TxnFields.Read(request, out var txn) is null && (Grows(txn.Success, index) || Grows(txn.Failure, index)),
+            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && Grows(txn.Body, index),
             _ => false,
         };
 
-    private static bool Grows(ReadOnlySpan<TxnOperation> operations, IKeyReader index)
+    private static bool Grows(TxnBody txn, IKeyReader index) => Grows(txn.Success, index) || Grows(txn.Failure, index);
+
+    private static bool Grows(RepeatedMessages<TxnOperation> operations, IKeyReader index)
     {
-        foreach (ref readonly var operation in operations)
+        foreach (var operation in operations)
         {
             if (operation.Kind == TxnOperationKind.Put && PutGrows(operation.Request, index)) return true;
-            if (operation.Nested is { } nested && (Grows(nested.Success, index) || Grows(nested.Failure, index))) return true;
+            if (operation.Kind == TxnOperationKind.Txn && Grows(operation.Nested, index)) return true;
         }
 
         return false;
     }
 
-    /// <summary>A put that shortens a value passes, because the journal deletes part of an atomic write in this way.</summary>
+    /// <summary>A put that shortens a value passes, because earlier releases delete part of a record in this way.</summary>
     private static bool PutGrows(ReadOnlyMemory<byte> request, IKeyReader index) =>
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(Horizon.JournalRoot)
         && !(put.Value.Length < DiskReads.TryWithout((index, put.Key), Find)?.ValueLength);

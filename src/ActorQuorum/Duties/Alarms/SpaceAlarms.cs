@@ -23,7 +23,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private const int MaxLowSpaceCommandBytes = 64 << 10;
 
     /// <summary>Counts have 32 bits, and pending commands can add more keys.</summary>
-    private const int MaxKeys = 2_000_000_000;
+    public const int MaxKeys = 2_000_000_000;
 
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
@@ -40,6 +40,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     /// <summary>Whether this node's disk has room, and no member has reported a shortage.</summary>
     public bool HasRoom => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
+
+    private PersistenceQuota Journals => field ??= new(context, _limits);
 
     private bool IsQuotaReached => ReachedQuota is not null;
 
@@ -58,6 +60,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (context.Now < _nextReport) return;
         _nextReport = context.Now + s_reportPeriod;
         _limits.Update();
+        Journals.Update();
 
         // Ignore a brief shortage, because a compaction may resolve it.
         var isQuotaReached = IsQuotaReached && !IsFreeingMemory;
@@ -70,7 +73,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         switch (message)
         {
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
-            case FromPeer(var from, DiskLimit(var bytes)): _limits.OnReport(from, bytes); break;
+            case FromPeer(var from, DiskLimit report): _limits.OnReport(from, report); break;
             case DiskSpaceChanged: Report(isOverQuota: false); break;
             case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading: _shortages[from] = (kind, context.Now); break;
         }
@@ -81,8 +84,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         var (disk, state) = (_node.View.DiskSpace, context.State);
-        var isDiskLow = _node.Disk is { IsNearReserve: true };
-        if (PersistenceQuota.Admit(request.Payload, state, _limits.LimitBytes, isDiskLow) is { } hold) return hold;
+        if (Journals.Admit(request.Payload, IsFreeingMemory) is { } hold) return hold;
         if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
@@ -121,6 +123,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         else if (context.IsLeading) _shortages[_node.Self] = (kind, context.Now);
         else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
         if (context.IsLeading) UpdateAlarms();
+        SpaceProblem.Update(context, shortage, _shortages.Count == 0 && _limits.IsReached && !IsFreeingMemory ? _limits.Smallest : null);
     }
 
     private string Describe(MemberId member) => _shortages[member].Kind switch

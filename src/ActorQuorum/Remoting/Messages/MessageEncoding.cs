@@ -149,7 +149,7 @@ internal static partial class MessageEncoding
         "PW" => new ProcessorsRequest(Number(Parse(Wire.ProcessorsRequest.Parser, body).Number)),
         "PT" => FromWire(Parse(Wire.ProcessorsReply.Parser, body)),
         "SS" => new SpaceShortage((Shortage)Parse(Wire.SpaceShortage.Parser, body).Kind),
-        "DL" => new DiskLimit(Number(Parse(Wire.DiskLimit.Parser, body).Bytes)),
+        "DL" => ToDiskLimit(Parse(Wire.DiskLimit.Parser, body)),
         "DW" => FromWire(Parse(Wire.DigestRequest.Parser, body)),
         "DT" => FromWire(Parse(Wire.DigestReply.Parser, body)),
         "DR" => new DigestMismatch(Number(Parse(Wire.DigestMismatch.Parser, body).Number)),
@@ -187,7 +187,10 @@ internal static partial class MessageEncoding
         ProcessorsRequest(var number) => new Wire.ProcessorsRequest { Number = (ulong)number },
         ProcessorsReply reply => new Wire.ProcessorsReply { Number = (ulong)reply.Number, Names = { reply.Names } },
         SpaceShortage(var kind) => new Wire.SpaceShortage { Kind = (uint)kind },
-        DiskLimit(var bytes) => new Wire.DiskLimit { Bytes = (ulong)bytes },
+        DiskLimit limit => new Wire.DiskLimit
+        {
+            Bytes = (ulong)limit.Bytes, KeyQuota = (ulong)limit.KeyQuotaBytes, StoreQuota = (ulong)limit.StoreQuotaBytes,
+        },
         DigestRequest m => new Wire.DigestRequest
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,
@@ -261,4 +264,7 @@ internal static partial class MessageEncoding
 
     private static ArgumentException Unsendable(object message) =>
         new($"A {message.GetType().Name} cannot be sent to other nodes.", nameof(message));
+
+    private static DiskLimit ToDiskLimit(Wire.DiskLimit limit) =>
+        new(Number(limit.Bytes)) { KeyQuotaBytes = Number(limit.KeyQuota), StoreQuotaBytes = Number(limit.StoreQuota) };
 }

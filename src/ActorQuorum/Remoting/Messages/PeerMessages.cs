@@ -76,7 +76,17 @@ internal sealed record ProcessorsReply(long Number, ImmutableArray<string> Names
 internal sealed record SpaceShortage(Shortage Kind) : PeerMessage;
 
 /// <summary>The largest store that the sender's disk can hold. Sent every few seconds to members that support feature level 6.</summary>
-internal sealed record DiskLimit(long Bytes) : PeerMessage;
+internal sealed record DiskLimit(long Bytes) : PeerMessage
+{
+    /// <summary>The <see cref="Bytes"/> of a sender that has only quotas to report.</summary>
+    public const long Unlimited = (long)MessageEncoding.NumberLimit - 1;
+
+    /// <summary>The sender's <c>storage.quota</c>, if it counts all keys. Otherwise zero.</summary>
+    public long KeyQuotaBytes { get; init; }
+
+    /// <summary>The sender's <c>storage.disk-quota</c>, or zero.</summary>
+    public long StoreQuotaBytes { get; init; }
+}
 
 /// <summary>The kind of space that a member lacks. The numbers are part of the wire format.</summary>
 internal enum Shortage

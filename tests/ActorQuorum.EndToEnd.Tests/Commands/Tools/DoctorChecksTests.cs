@@ -1,4 +1,5 @@
 using ActorQuorum.Cli.Doctor;
+using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
@@ -25,6 +26,7 @@ public sealed class DoctorChecksTests
         ["an expiring certificate"] = ("certificates", status => AddCertificate(status, s_now.AddDays(13))),
         ["an unreadable certificate"] = ("certificates", status => AddCertificate(status, DateTimeOffset.UnixEpoch)),
         ["an alarm"] = ("alarms", status => status.Errors.Add("memberID:2 alarm:NOSPACE ")),
+        ["a full journal"] = ("alarms", status => status.Problems.Add(new StatusProblem { Member = 2, Kind = "journal-full" })),
         ["a small lag"] = (null, status => status.RaftAppliedIndex = 5000),
         ["a large lag"] = ("lag", status => status.RaftAppliedIndex = 4999),
         ["a third member's loss"] =
@@ -52,6 +54,23 @@ public sealed class DoctorChecksTests
     public void Clocks_differ_only_beyond_the_round_trip(int offsetMs, int errorMs, string result) =>
         Run(Healthy(2) with { ClockOffset = TimeSpan.FromMilliseconds(offsetMs), ClockError = TimeSpan.FromMilliseconds(errorMs) })
             .Single(check => check.Name == "clocks").Result.ShouldBe(result);
+
+    [Fact]
+    public void The_cause_of_an_alarm_replaces_the_general_advice()
+    {
+        var full = Healthy(2);
+        full.Status!.Errors.Add("memberID:2 alarm:NOSPACE ");
+        full.Status.Problems.Add(new StatusProblem { Member = 2, Kind = "no-space", Description = "The quota is reached." });
+
+        Run(full).SelectMany(check => check.Findings).ShouldHaveSingleItem().Problem.ShouldBe("The quota is reached.");
+    }
+
+    [Theory]
+    [InlineData("memberID:18446744073709551615 alarm:NOSPACE ", "the alarm NOSPACE is active for n18446744073709551615")]
+    [InlineData("alarm:CORRUPT ", "the alarm CORRUPT is active")]
+    [InlineData("actorquorum: the alarm: a text", null)]
+    public void An_alarm_is_shown_with_the_name_of_its_member(string error, string? expected) =>
+        (ReportedAlarm.Parse(error)?.Describe(id => $"n{id}")).ShouldBe(expected);
 
     [Fact]
     public void An_older_member_is_listed_as_not_checked()

@@ -1,6 +1,7 @@
+using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.AkkaHosting.Tests.Persistence;
+namespace ActorQuorum.Tests.Journals;
 
 public sealed class PersistenceQuotaTests
 {
@@ -41,7 +42,8 @@ public sealed class PersistenceQuotaTests
             Log = node.Log with { SegmentSizeBytes = 8000, ReserveBytes = 60_000, ValueBatchBytes = 2000 },
         });
         var leader = _cluster.RunUntilLeader();
-        _cluster.FillDisk(isLeaderSmallest ? leader : _cluster.Nodes.First(node => node != leader), 400_000);
+        var smallest = isLeaderSmallest ? leader : _cluster.Nodes.First(node => node != leader);
+        _cluster.FillDisk(smallest, 400_000);
 
         // A smaller capacity counts only after a minute.
         RunWithWrites(seconds: 70);
@@ -50,12 +52,58 @@ public sealed class PersistenceQuotaTests
         var stored = Enumerable.Range(0, 100).TakeWhile(i => Put($"akka-persistence/p/{i}", value) is null).Count();
 
         RunWithWrites(seconds: 10);
-        stored.ShouldBeInRange(40, 50);
+        stored.ShouldBeInRange(22, 28);
         leader.Alarms.ShouldBeEmpty();
         Put("akka-persistence/p/new").ShouldBe(QuorumError.NoSpace);
+        FindProblem()!.Description.ShouldContain($"the room on the disk of {smallest.Name} above");
         for (var i = 0; i < 5; i++) Run(_cluster.Delete(leader, $"akka-persistence/p/{i}")).ShouldBeNull();
         Put("akka-persistence/p/new").ShouldBeNull();
     }
+
+    [Theory]
+    [InlineData("storage.quota")]
+    [InlineData("storage.disk-quota")]
+    public void A_journal_stays_below_the_smallest_quota_of_all_members(string setting)
+    {
+        _cluster = new(3, seed: 1, node => node.Name != "n3" ? node : node with
+        {
+            Log = setting == "storage.quota" ? node.Log with { QuotaBytes = 20_000 } : node.Log with { DiskQuotaBytes = 20_000 },
+        });
+        _cluster.RunUntilConverged();
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+        _cluster.Leader!.Name.ShouldNotBe("n3");
+
+        var stored = Enumerable.Range(0, 200).TakeWhile(i => Put($"akka-persistence/p/{i:000}") is null).Count();
+
+        RunWithWrites(seconds: 10);
+        stored.ShouldBeInRange(70, 80);
+        _cluster.Leader.Alarms.ShouldBeEmpty();
+        FindProblem()!.Description.ShouldContain($"{setting} of n3 above 14000");
+        for (var i = 0; i < 5; i++) Run(_cluster.Delete(_cluster.Leader, $"akka-persistence/p/{i:000}")).ShouldBeNull();
+        _cluster.RunUntil(() => FindProblem() is null, "the problem ends");
+    }
+
+    [Fact]
+    public void The_history_of_a_journal_leaves_room_for_locks_on_a_small_disk()
+    {
+        _cluster = new(1, seed: 1, node => node with
+        {
+            Snapshot = new() { SizeBytes = 16_000, TrailingSizeBytes = 8000 },
+            Log = node.Log with { SegmentSizeBytes = 8000, ReserveBytes = 10_000, ValueBatchBytes = 2000 },
+        });
+        _cluster.FillDisk(_cluster.RunUntilLeader(), 400_000);
+        RunWithWrites(seconds: 70);
+
+        var value = new string('e', 4000);
+        var stored = Enumerable.Range(0, 200).TakeWhile(_ => Put("akka-persistence/p/snapshot", value) is null).Count();
+
+        stored.ShouldBeLessThan(200);
+        Put("locks/job").ShouldBeNull();
+        RunWithWrites(seconds: 40);
+        Put("akka-persistence/p/snapshot", value).ShouldBeNull();
+    }
+
+    private NodeProblem? FindProblem() => _cluster.Leader!.Actors!.View.Problems.Find(ProblemKind.JournalFull);
 
     private void RunWithWrites(int seconds)
     {

@@ -1,0 +1,62 @@
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>A limit on the size of the store, and the member that has it.</summary>
+internal readonly record struct MemberLimit(MemberId Member, long Bytes);
+
+/// <summary>
+/// The smallest quotas of all members. Any member that reaches its own quota raises the NOSPACE alarm, so a journal must stay below these.
+/// The quotas travel with the reports of <see cref="DiskLimits"/>.
+/// </summary>
+internal sealed class MemberQuotas(DutyContext context)
+{
+    private static readonly MemberLimit s_none = new(MemberId.None, long.MaxValue);
+
+    private readonly SortedDictionary<MemberId, DiskLimit> _reports = [];
+    private MemberLimit _othersKeys = s_none;
+    private MemberLimit _othersStore = s_none;
+
+    /// <summary>The smallest <c>storage.quota</c> that counts all keys.</summary>
+    public MemberLimit Keys => Choose(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _othersKeys);
+
+    /// <summary>The smallest <c>storage.disk-quota</c>.</summary>
+    public MemberLimit Store => Choose(context.State.DiskQuotaBytes, _othersStore);
+
+    /// <summary>Returns what this member tells the others, or null if it has no limit at all.</summary>
+    public DiskLimit? CreateReport(long diskLimitBytes)
+    {
+        // The default quota of a member with a disk stops counting the keys when they move to index files.
+        var hasKeyQuota = context.Node.Options.Log.QuotaBytes is not null || context.Node.Disk is null;
+        var keyQuotaBytes = hasKeyQuota ? ToReported(context.State.QuotaBytes) : 0;
+        var storeQuotaBytes = ToReported(context.State.DiskQuotaBytes);
+        if (diskLimitBytes == long.MaxValue && keyQuotaBytes == 0 && storeQuotaBytes == 0) return null;
+        return new(Math.Min(diskLimitBytes, DiskLimit.Unlimited)) { KeyQuotaBytes = keyQuotaBytes, StoreQuotaBytes = storeQuotaBytes };
+    }
+
+    public void OnReport(MemberId from, DiskLimit report) => _reports[from] = report;
+
+    /// <summary>Forgets all other members, and finds the smallest quotas again.</summary>
+    public void KeepOnly(IEnumerable<MemberId> members)
+    {
+        foreach (var member in _reports.Keys.Except(members).ToList()) _reports.Remove(member);
+        _othersKeys = FindSmallest(static report => report.KeyQuotaBytes);
+        _othersStore = FindSmallest(static report => report.StoreQuotaBytes);
+    }
+
+    private static long ToReported(long quotaBytes) => quotaBytes < DiskLimit.Unlimited ? quotaBytes : 0;
+
+    private MemberLimit Choose(long ownBytes, MemberLimit others) => ownBytes <= others.Bytes ? new(context.Node.Self, ownBytes) : others;
+
+    private MemberLimit FindSmallest(Func<DiskLimit, long> getQuota)
+    {
+        var smallest = s_none;
+        foreach (var (member, report) in _reports)
+        {
+            var quotaBytes = getQuota(report);
+            if (quotaBytes > 0 && quotaBytes < smallest.Bytes) smallest = new(member, quotaBytes);
+        }
+
+        return smallest;
+    }
+}

@@ -1,0 +1,47 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// Keeps <see cref="ProblemKind.NoSpace"/> up to date, which says why the cluster refuses puts. A member reports its own shortage. The
+/// leader also reports the causes that belong to no running member.
+/// </summary>
+internal static class SpaceProblem
+{
+    /// <param name="context">The node.</param>
+    /// <param name="own">What this member has run out of.</param>
+    /// <param name="fullMember">A member whose disk limit is reached, although it has reported no shortage.</param>
+    public static void Update(DutyContext context, Shortage? own, MemberId? fullMember)
+    {
+        var problem = own is { } shortage ? Describe(shortage, context.Node.Name)
+            : context.IsLeading ? FindAtLeader(context, fullMember)
+            : null;
+        if (problem is null) context.Node.View.Problems.Clear(ProblemKind.NoSpace);
+        else context.Node.View.Problems.Set(problem);
+    }
+
+    private static NodeProblem Describe(Shortage shortage, string member) => shortage switch
+    {
+        Shortage.MemoryQuota => Create($"the store on {member} has reached storage.quota", "Delete keys, or raise storage.quota."),
+        Shortage.DiskQuota =>
+            Create($"the store on {member} has reached storage.disk-quota", "Delete keys, or raise storage.disk-quota."),
+        _ => Create($"the disk of {member} is nearly full", "Delete keys, remove other files from that disk, or enlarge it."),
+    };
+
+    private static NodeProblem? FindAtLeader(DutyContext context, MemberId? fullMember)
+    {
+        var view = context.State.View;
+        if (view.Alarms.Activated.Any(alarm => alarm.Type == AlarmType.Nospace))
+            return Create("a client has activated the alarm NOSPACE", "Find out why, and then run `etcdctl alarm disarm`.");
+        if (view.Keys.Live >= SpaceAlarms.MaxKeys) return Create($"the store has {SpaceAlarms.MaxKeys} keys", "Delete keys.");
+        if (fullMember is not { } member) return null;
+        return Create(
+            $"the store fills its room on the disk of {context.Node.NameOf(member)}",
+            "Delete keys, or enlarge that disk. If that member is gone for good, remove it.");
+    }
+
+    private static NodeProblem Create(string cause, string remedy) =>
+        new(ProblemKind.NoSpace, $"The cluster refuses puts, because {cause}.", remedy);
+}
