@@ -5,7 +5,8 @@ using ActorQuorum.Tests.Common;
 const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
-      The scenarios are single, cluster, restore, lease, retry, import, value, index, journal, give-up and vote. By default, all run.
+      The scenarios are single, cluster, restore, lease, retry, import, value, index, transfer, journal, give-up and vote.
+      By default, all run.
     """;
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
@@ -18,6 +19,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["import"] = ImportScenario.RunAsync,
     ["value"] = ValueScenario.RunAsync,
     ["index"] = ValueScenario.RunWithIndexFilesAsync,
+    ["transfer"] = TransferScenario.RunAsync,
     ["journal"] = JournalScenario.RunAsync,
     ["give-up"] = GiveUpScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,

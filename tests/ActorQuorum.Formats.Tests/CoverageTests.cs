@@ -38,7 +38,7 @@ public sealed class CoverageTests
     [
         .. Versions("segment", (int)SegmentHeader.FormatVersion),
         .. Versions("snapshot", (int)SnapshotHeader.FormatWithReferences),
-        .. Versions("state", StateHead.NewestFormat).Except([$"state {StateHead.FormatOfTransfer}"]),
+        .. Versions("state", StateHead.NewestFormat),
 
         // No released node wrote the first format, because it has no addresses. StoredExampleTests checks its bytes instead.
         .. Versions("membership", MembershipEncoding.Version).Skip(1),
@@ -73,6 +73,7 @@ public sealed class CoverageTests
         using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
         var head = StateHead.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
         var format = head.Journals != default ? StateHead.FormatWithJournals
+            : head.Since is not null ? StateHead.FormatOfTransfer
             : head.HasFileList ? StateHead.FormatWithFileList : head.Format;
         return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {format}"];
     }

@@ -16,7 +16,7 @@ namespace ActorQuorum.Formats.Tests;
 public sealed class StoredExampleTests
 {
     public static TheoryData<string> DataDirectories =>
-        [.. Example.All.Where(name => name.Split('/')[1] is not ("backup" or "vote"))];
+        [.. Example.All.Where(name => name.Split('/')[1] is not ("backup" or "transfer" or "vote"))];
 
     public static TheoryData<string> Killed => Example.Named("killed");
 
