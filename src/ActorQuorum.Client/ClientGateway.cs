@@ -40,6 +40,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         if (kind == CommandKind.Process) return WriteAsync(EtcdMethods.Process, answer => new(0, null, 0, answer.Result.Memory));
         if (kind == CommandKind.Append) return WriteJournalAsync(EtcdMethods.Append, message, cancellationToken);
         if (kind == CommandKind.DeleteEvents) return WriteJournalAsync(EtcdMethods.DeleteEvents, message, cancellationToken);
+        if (kind == CommandKind.TrimEvents) return WriteJournalAsync(EtcdMethods.TrimEvents, message, cancellationToken);
         var method = kind switch
         {
             CommandKind.Put => s_put,

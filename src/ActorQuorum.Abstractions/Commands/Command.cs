@@ -78,6 +78,9 @@ internal enum CommandKind : byte
     /// <summary>A query that only checks whether the caller may renew a lease: etcd's LeaseKeepAliveRequest.</summary>
     LeaseAccess = 24,
 
+    /// <summary>A command: the first events of one record.</summary>
+    TrimEvents = 25,
+
     /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
     HashKV = 30,
 }

@@ -49,6 +49,8 @@ internal static class EtcdMethods
 
     public static Method<JournalRequest, JournalResponse> DeleteEvents => field ??= CreateForJournal(nameof(DeleteEvents));
 
+    public static Method<JournalRequest, JournalResponse> TrimEvents => field ??= CreateForJournal(nameof(TrimEvents));
+
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
         new(MethodType.Unary, Package + service, name, s_encoded, s_encoded);

@@ -31,6 +31,9 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
     public override Task<JournalResponse> DeleteEvents(JournalRequest request, ServerCallContext context) =>
         WriteAsync(CommandKind.DeleteEvents, request, context);
 
+    public override Task<JournalResponse> TrimEvents(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.TrimEvents, request, context);
+
     private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
     {
         if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Refusal.MalformedMessage.ToException();

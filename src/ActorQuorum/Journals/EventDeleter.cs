@@ -29,11 +29,12 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
                 if (record.LastSequenceNr > to)
                 {
                     await FlushAsync(deletes, cancellationToken).AnyContext();
-                    await TrimAsync(id, entry, to, cancellationToken).AnyContext();
+                    await TrimAsync(id, entry, record, to, cancellationToken).AnyContext();
                     return;
                 }
 
-                var own = GetEntries(entry, record, [default, .. record.GetTags().Select(KeyName.Of)]);
+                // The record goes last, because a repeated delete needs it to find the entries of its tags.
+                var own = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
                 if (deletes.Entries.Count + own.Count > EntriesPerDelete) await FlushAsync(deletes, cancellationToken).AnyContext();
                 deletes.Entries.AddRange(own);
             }
@@ -45,41 +46,51 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     private static List<DeletedEntry> GetEntries(KeyValue stored, EventRecord record, IEnumerable<KeyName> tags) =>
         [.. tags.Select(tag => new DeletedEntry(tag, record.Epoch, stored.CreateRevision, record.LastSequenceNr))];
 
+    private static EventRecord KeepAfter(EventRecord record, long sequenceNr) =>
+        record with { Events = [.. record.Events.Where(next => next.SequenceNr > sequenceNr)] };
+
+    /// <summary>A record can have thousands of tags, and a full store accepts only small commands.</summary>
     private async Task FlushAsync(DeleteBatch deletes, CancellationToken cancellationToken)
     {
-        if (deletes.Entries.Count == 0) return;
-        if (await store.TrySendAsync(CommandKind.DeleteEvents, deletes.Encode(), cancellationToken).AnyContext() is null)
-        {
-            var records = deletes.Entries.Where(entry => entry.Tag.Span.IsEmpty)
-                .Select(entry => keys.Record(deletes.Id, entry.LastSequenceNr));
-            var all = records.Concat(deletes.Entries.Select(entry => Txn.Wrap(deletes.GetKey(entry))));
-            await store.CommitAsync(new TxnRequest { Success = { Txn.Fit([.. all.Select(Txn.Delete)]) } }, cancellationToken).AnyContext();
-        }
-
+        foreach (var entries in deletes.Entries.Chunk(EntriesPerDelete))
+            await SendAsync(deletes with { Entries = [.. entries] }, cancellationToken).AnyContext();
         deletes.Entries.Clear();
     }
 
-    /// <summary>Rewrites a record without its first events. The others keep their offsets, which count back from the last one.</summary>
-    private async Task TrimAsync(KeyName id, KeyValue entry, long to, CancellationToken cancellationToken)
+    private async Task SendAsync(DeleteBatch deletes, CancellationToken cancellationToken)
+    {
+        if (await store.TrySendAsync(CommandKind.DeleteEvents, deletes.Encode(), cancellationToken).AnyContext() is not null) return;
+        var records = deletes.Entries.Where(entry => entry.Tag.Span.IsEmpty).Select(entry => keys.Record(deletes.Id, entry.LastSequenceNr));
+        var all = records.Concat(deletes.Entries.Select(entry => Txn.Wrap(deletes.GetKey(entry))));
+        await store.CommitAsync(new TxnRequest { Success = { Txn.Fit([.. all.Select(Txn.Delete)]) } }, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Deletes the first events of a record, and the index entries of the tags that only they have.</summary>
+    private async Task TrimAsync(KeyName id, KeyValue entry, EventRecord record, long to, CancellationToken cancellationToken)
+    {
+        if (record.Events[0].SequenceNr > to) return;
+        var trim = new RecordTrim(keys, id, record.LastSequenceNr, to);
+        if (await store.TrySendAsync(CommandKind.TrimEvents, trim.Encode(), cancellationToken).AnyContext() is null)
+            await RewriteAsync(entry, to, cancellationToken).AnyContext();
+
+        // If this fails, the entries stay, and queries pass over them.
+        var unusedTags = record.GetTags().Except(KeepAfter(record, to).GetTags()).Select(KeyName.Of);
+        await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags)), cancellationToken).AnyContext();
+    }
+
+    /// <summary>Trims a record with a transaction, in a cluster that lacks the command.</summary>
+    private async Task RewriteAsync(KeyValue entry, long to, CancellationToken cancellationToken)
     {
         for (var attempt = 0; attempt < MaxTrimAttempts; attempt++)
         {
             var record = EventRecord.Decode(entry);
             if (record.Events[0].SequenceNr > to) return;
-            var rest = record with { Events = [.. record.Events.Where(next => next.SequenceNr > to)] };
-            var unusedTags = record.GetTags().Except(rest.GetTags()).Select(KeyName.Of);
             var txn = new TxnRequest
             {
                 Compare = { Txn.ModifiedAt(entry.Key, entry.ModRevision) },
-                Success = { Txn.Put(entry.Key, rest.Encode()) },
+                Success = { Txn.Put(entry.Key, KeepAfter(record, to).Encode()) },
             };
-            if ((await store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
-            {
-                // If this fails, the entries stay, and queries pass over them.
-                await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags)), cancellationToken).AnyContext();
-                return;
-            }
-
+            if ((await store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded) return;
             if ((await _reader.GetAsync(entry.Key, cancellationToken).AnyContext()).Entry is not { } changed) return;
             entry = changed;
         }

@@ -32,11 +32,14 @@ internal static class FeatureLevel
     /// <summary>The first level at which the state machine appends events, and compacts the journals separately.</summary>
     public const int Appends = 8;
 
+    /// <summary>The first level at which the state machine deletes the first events of a record.</summary>
+    public const int TrimmedRecords = 9;
+
     /// <summary>A txn can have more than 128 operations.</summary>
     public const int WideTxns = Appends;
 
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 8;
+    public const int Current = 9;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

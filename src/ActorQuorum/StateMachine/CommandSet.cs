@@ -35,6 +35,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.Append] = FeatureLevel.Appends,
         [CommandKind.DeleteEvents] = FeatureLevel.Appends,
         [CommandKind.CompactJournals] = FeatureLevel.Appends,
+        [CommandKind.TrimEvents] = FeatureLevel.TrimmedRecords,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

@@ -3,7 +3,7 @@ using ActorQuorum.Formats.Generator.Builds;
 
 namespace ActorQuorum.Formats.Generator.Scenarios;
 
-/// <summary>Stores appends, a delete and compactions of a journal, in a snapshot and in the log after it.</summary>
+/// <summary>Stores appends, deletes and compactions of a journal, in a snapshot and in the log after it.</summary>
 internal static class JournalScenario
 {
     public static async Task RunAsync(Build build, ExampleSet examples)
@@ -21,6 +21,12 @@ internal static class JournalScenario
         byte[] key = [.. "akka-persistence/j/e"u8, 1, .. "a"u8, .. new byte[7], 1];
         var epoch = Gateway.Bytes((await workspace[1].CallAsync("kv/range", new { key }))["kvs"]![0]!["value"])[1..5];
         await SendAsync("DeleteEvents", [1, 1, .. "j"u8, 2, 1, .. "a"u8, 0, .. epoch, 3, 1, 2, 1, .. "t"u8, .. epoch, 3, 1], revision: 5);
+
+        // Stores two events of "c" in one record, and deletes the first.
+        byte[] pair = [1, 0, 0, 2, 1, 9, 1, 0, 0, 4, 0, 0, 2, .. "hi"u8, 1, 0, 0, 2, .. "ho"u8];
+        byte[] append = [1, .. new byte[16], 1, .. "j"u8, 0, 1, 2, 1, .. "c"u8, 0, 2, 0, (byte)pair.Length, .. pair];
+        await SendAsync("Append", append, revision: 6);
+        await SendAsync("TrimEvents", [1, 1, .. "j"u8, 2, 1, .. "c"u8, 2, 1], revision: 7);
         var expected = await Transcript.RecordAsync(workspace[1], ["cluster", "history"]);
         await workspace.StopAsync(1);
         examples.Add("journal", expected, workspace.Root, "n1.conf", "data");

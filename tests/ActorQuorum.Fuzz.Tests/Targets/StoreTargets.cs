@@ -31,8 +31,11 @@ internal static class StoreTargets
 
     private static byte[] DeleteSample => [0, 3, (byte)CommandKind.DeleteEvents, 1, 1, .. "j"u8, 2, 1, .. "a"u8, 0, 5, 2, 1];
 
+    private static byte[] TrimSample => [0, 3, (byte)CommandKind.TrimEvents, 1, 1, .. "j"u8, 2, 1, .. "a"u8, 2, 1];
+
     /// <summary>An invalid command must produce an error result, because an exception would stop all nodes.</summary>
-    public static FuzzTarget Commands { get; } = new("commands", [.. CommandSamples(), AppendSample, DeleteSample], static bytes =>
+    public static FuzzTarget Commands { get; } = new(
+        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample], static bytes =>
     {
         if (bytes.Length == 0) return;
         var store = NewStore(withUsers: bytes[0] % 2 == 1);

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
@@ -108,26 +109,27 @@ public sealed class AppendTests
     }
 
     [Fact]
-    public void An_append_neither_waits_for_an_absent_member_nor_is_refused_during_a_start()
+    public void A_new_command_of_a_journal_neither_waits_for_an_absent_member_nor_is_refused_during_a_start()
     {
         var cluster = new SimulatedCluster(SimulatedReleases.Older, 3, 1, node => node);
         cluster.RunUntilConverged();
         foreach (var node in cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
         var start = cluster.Now;
-        RestartTwoAndAppend().ShouldBe(QuorumError.UpgradeNeeded);
+        RestartTwoAndTrim().ShouldBe(QuorumError.UpgradeNeeded);
         (cluster.Now - start).ShouldBeLessThan(TimeSpan.FromSeconds(2));
 
         cluster.Restart(cluster.Nodes[2]);
         cluster.RunUntil(() => cluster.Nodes.All(node => node.Level == FeatureLevel.Current), "the level has risen");
-        RestartTwoAndAppend().ShouldBeNull();
+        RestartTwoAndTrim().ShouldBeNull();
 
-        QuorumError? RestartTwoAndAppend()
+        QuorumError? RestartTwoAndTrim()
         {
             foreach (var node in cluster.Nodes) cluster.Crash(node);
             foreach (var node in cluster.Nodes.Take(2)) cluster.Restart(node);
-            var command = TestEvents.Encode(TestEvents.Record("a", 1, null, ""));
+            var trim = new RecordTrim(TestEvents.Keys, KeyName.Of("a"), LastSequenceNr: 2, ToSequenceNr: 1);
+            var command = Command.Encode(CommandKind.TrimEvents, trim.Encode().Written, Caller.Process);
             var request = cluster.Send(cluster.Nodes[0], RequestKind.Command, Consistency.Linearizable, command);
-            cluster.RunUntil(() => request.IsEnded, "the append ends");
+            cluster.RunUntil(() => request.IsEnded, "the command ends");
             return request.Error;
         }
     }

@@ -22,6 +22,8 @@ internal sealed class JournalRig : IStoreGateway
     /// <summary>If false, the journal falls back to the transactions of earlier releases.</summary>
     public bool CanAppend { get; set; } = true;
 
+    public int LargestCommandBytes { get; set; }
+
     public QuorumStore Store => new(this);
 
     public JournalQueries Queries => new(Store, TestEvents.Keys, isLive: false);
@@ -42,10 +44,12 @@ internal sealed class JournalRig : IStoreGateway
     public void CompactJournals() =>
         Disk.Apply(Command.Encode(CommandKind.CompactJournals, new CompactionRequest { Revision = Disk.Store.Revision }));
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => Task.FromResult(
-        !CanAppend && JournalCommands.Is((CommandKind)command.Span[1])
-            ? Refusal.UnknownCommand.At(0)
-            : Disk.Apply(AppendBatch.Is(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
+        if (!CanAppend && JournalCommands.Is((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
+        return Task.FromResult(Disk.Apply(AppendBatch.Is(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
+    }
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
         Task.FromResult(Disk.Store.View.Query(query));

@@ -50,17 +50,18 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
         if (GiveUpCommand.Is(request.Payload.Span) && isOnItsWay && context.MemberIds.All(id => _node.GetSupportedLevel(id) >= needed))
             return null;
         if (needed <= Level) return null;
-        return JournalCommands.Is((CommandKind)request.Payload.Span[1]) ? HoldAppend(Explain(needed)) : Explain(needed);
+        return JournalCommands.Is((CommandKind)request.Payload.Span[1]) ? HoldAppend(needed) : Explain(needed);
     }
 
     /// <summary>
     /// A journal repeats a refused command as a transaction, so it must not wait for an absent member. But a node that is behind must not
     /// refuse it either, because only an append gets fresh offsets after a restore.
     /// </summary>
-    private Hold? HoldAppend(Hold hold)
+    private Hold? HoldAppend(int needed)
     {
+        var hold = Explain(needed);
         if (!hold.CanWait) return hold;
-        if (!context.IsLeading && _node.GetSupportedLevel(context.Core.Leader) >= FeatureLevel.Appends) return null;
+        if (!context.IsLeading && _node.GetSupportedLevel(context.Core.Leader) >= needed) return null;
         return context.IsCaughtUp
             ? hold with { CanWait = context.MemberIds.All(member => _node.GetSupportedLevel(member) is not null) }
             : new(QuorumError.NoLeader, null, CanWait: true);

@@ -6,16 +6,20 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>What the two commands of a journal have in common.</summary>
+/// <summary>What the commands of a journal have in common.</summary>
 internal static class JournalCommands
 {
     private const int DataLoss = 15;
 
-    public static bool Is(CommandKind kind) => kind is CommandKind.Append or CommandKind.DeleteEvents;
+    public static bool Is(CommandKind kind) => kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents;
 
     /// <summary>Returns the journal that a request reads and writes, or null if the request is malformed.</summary>
-    public static PersistenceKeys? ReadKeys(CommandKind kind, ReadOnlyMemory<byte> request) =>
-        kind == CommandKind.Append ? AppendBatch.Read(request)?.Keys : DeleteBatch.Read(request)?.Keys;
+    public static PersistenceKeys? ReadKeys(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
+    {
+        CommandKind.Append => AppendBatch.Read(request)?.Keys,
+        CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Keys,
+        _ => RecordTrim.Read(request)?.Keys,
+    };
 
     /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
     public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision)
@@ -25,6 +29,7 @@ internal static class JournalCommands
         {
             return kind == CommandKind.Append && AppendBatch.Read(request) is { } append ? new AppendRun(index, append, revision).Apply()
                 : kind == CommandKind.DeleteEvents && DeleteBatch.Read(request) is { } delete ? delete.Apply(index, revision)
+                : kind == CommandKind.TrimEvents && RecordTrim.Read(request) is { } trim ? trim.Apply(index, revision)
                 : new(Refusal.MalformedMessage);
         }
         catch (InvalidDataException damage)

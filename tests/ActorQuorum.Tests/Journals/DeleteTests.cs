@@ -1,0 +1,103 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Tests.IndexFiles;
+
+namespace ActorQuorum.Tests.Journals;
+
+/// <summary>Deleting events never needs a put or a large command, both of which a full store refuses.</summary>
+public sealed class DeleteTests
+{
+    private const int Events = 6;
+
+    private static readonly string s_id = new('a', 70);
+
+    private readonly JournalRig _rig = new();
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task A_delete_inside_a_record_works_during_the_alarm_and_stores_what_a_transaction_would(int to)
+    {
+        var earlier = new JournalRig();
+        await StoreAsync(earlier, CreateTags);
+        earlier.CanAppend = false;
+        await DeleteAsync(earlier, to);
+        await StoreAsync(_rig, CreateTags);
+        _rig.Disk.Flush();
+        var offsets = (await _rig.ReadAsync()).ConvertAll(found => found.Offset);
+        RaiseAlarm();
+
+        await DeleteAsync(_rig, to);
+
+        (await ReadRecordAsync(_rig)).ShouldBe(await ReadRecordAsync(earlier));
+        (await _rig.ReadAsync()).Select(found => found.Offset).ShouldBe(offsets.Skip(to));
+        CountKeys('t').ShouldBe(to < 2 ? 2 : 1);
+
+        static string[] CreateTags(int sequenceNr) => sequenceNr <= 2 ? ["t", "early"] : ["t"];
+    }
+
+    [Fact]
+    public async Task A_repeated_trim_changes_nothing()
+    {
+        await StoreAsync(_rig, _ => []);
+        await DeleteAsync(_rig, 3);
+        var revision = _rig.Disk.Store.Revision;
+
+        Trim(lastSequenceNr: Events, toSequenceNr: 2).ShouldBe(new(0, null, revision, default));
+        Trim(lastSequenceNr: 99, toSequenceNr: 2).ShouldBe(new(0, null, revision, default));
+    }
+
+    [Fact]
+    public async Task A_trim_of_a_damaged_record_is_refused()
+    {
+        await _rig.Store.PutAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory, new byte[] { PackedWriter.Format, 0, 0, 1, 1 });
+
+        Trim(lastSequenceNr: Events, toSequenceNr: 2).Error!.ShouldContain("is damaged");
+    }
+
+    [Theory]
+    [InlineData(Events - 1, 1)]
+    [InlineData(Events, 0)]
+    public async Task Thousands_of_tags_are_deleted_with_small_commands(int to, int records)
+    {
+        await StoreAsync(_rig, sequenceNr => sequenceNr == 1 ? [.. Enumerable.Range(0, 3000).Select(i => $"{i,60}")] : []);
+        RaiseAlarm();
+        _rig.LargestCommandBytes = 0;
+
+        await DeleteAsync(_rig, to);
+
+        _rig.LargestCommandBytes.ShouldBeLessThan(16 << 10);
+        CountKeys('t').ShouldBe(0);
+        CountKeys('e').ShouldBe(records);
+    }
+
+    /// <summary>Stores one record. Its timestamps go back and forth.</summary>
+    private static Task StoreAsync(JournalRig rig, Func<int, string[]> createTags)
+    {
+        var write = new RecordWrite(s_id, 0, default);
+        for (var number = 1; number <= Events; number++)
+            write.Add([new(number, 1000 + (number % 2 * 500), "writer", "", createTags(number), new(4, "", new byte[20 * number]))], 0);
+        return TestEvents.StoreAsync(rig.Store, write);
+    }
+
+    private static Task DeleteAsync(JournalRig rig, long to) =>
+        new EventDeleter(rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(s_id), to, default);
+
+    private static async Task<Bytes> ReadRecordAsync(JournalRig rig) =>
+        (await rig.Store.GetAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory))!.Value;
+
+    private CommandResult Trim(long lastSequenceNr, long toSequenceNr)
+    {
+        var trim = new RecordTrim(TestEvents.Keys, KeyName.Of(s_id), lastSequenceNr, toSequenceNr);
+        return _rig.Disk.Apply(Command.Encode(CommandKind.TrimEvents, trim.Encode().Written, Caller.Process))!;
+    }
+
+    private void RaiseAlarm() => _rig.Disk.Apply(Command.Encode(
+        CommandKind.ClusterAlarm, new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }));
+
+    private int CountKeys(char kind) => _rig.Disk.Store.View.Keys.Count(PersistenceKeys.WithPrefix(TestEvents.Keys.Key(kind)));
+}
