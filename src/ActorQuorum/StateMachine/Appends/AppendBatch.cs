@@ -16,6 +16,9 @@ internal sealed record AppendRecord(
 {
     /// <summary>The record, the head, the entry in the index of all events, and the entry in the list of ids.</summary>
     public const int UntaggedKeys = 4;
+
+    /// <summary>The value without its format and its epoch, which take one byte each.</summary>
+    public ReadOnlyMemory<byte> AfterEpoch => Value[2..];
 }
 
 /// <summary>Whether an append writes a <see cref="SharedEntry"/>. The numbers are stored in the log.</summary>
@@ -80,11 +83,22 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         try
         {
             var reader = new PackedReader(default, request.Span);
-            var (clusterId, time, prefix) = (reader.FixedNumber(), reader.FixedNumber(), reader.Text());
-            var (sharing, count) = ((Sharing)reader.Number(), reader.Count());
+            var clusterId = reader.FixedNumber();
+            var time = reader.FixedNumber();
+            var prefix = reader.Text();
+            var sharing = (Sharing)reader.Number();
+            var count = reader.Count();
             if (count > MaxRecords || !Enum.IsDefined(sharing) || !PersistenceKeys.IsName(prefix)) return null;
-            var (records, keysLeft, events) = (new AppendRecord[count], MaxKeys, 0L);
-            for (var i = 0; i < count; i++) events += (records[i] = ReadRecord(ref reader, request, i, ref keysLeft)).Events;
+            var records = new AppendRecord[count];
+            var keysLeft = MaxKeys;
+            var events = 0L;
+            for (var i = 0; i < count; i++)
+            {
+                records[i] = ReadRecord(ref reader, request, i, keysLeft);
+                keysLeft -= AppendRecord.UntaggedKeys + records[i].Tags.Length;
+                events += records[i].Events;
+            }
+
             if (!reader.IsAtEnd || events > MaxEvents) return null;
             return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records) { Sharing = sharing };
         }
@@ -94,19 +108,27 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         }
     }
 
-    private static AppendRecord ReadRecord(ref PackedReader reader, ReadOnlyMemory<byte> request, int number, ref int keysLeft)
+    private static AppendRecord ReadRecord(ref PackedReader reader, ReadOnlyMemory<byte> request, int number, int keysLeft)
     {
-        var (id, knownHighest, last, tagCount) = (reader.Name(request), reader.Number(), reader.Number(), reader.Count());
-        if ((keysLeft -= AppendRecord.UntaggedKeys + tagCount) < 0 || last <= knownHighest || last < 0) throw reader.Damaged();
+        var id = reader.Name(request);
+        var knownHighest = reader.Number();
+        var last = reader.Number();
+        var tagCount = reader.Count();
+        if (AppendRecord.UntaggedKeys + tagCount > keysLeft || last <= knownHighest || last < 0) throw reader.Damaged();
         var tags = tagCount == 0 ? [] : new KeyName[tagCount];
-        foreach (ref var tag in tags.AsSpan()) tag = reader.Name(request);
+        for (var i = 0; i < tagCount; i++) tags[i] = reader.Name(request);
         if (tagCount > 1 && tags.DistinctBy(tag => new Bytes(tag.Memory)).Count() < tagCount) throw reader.Damaged();
         var value = reader.Bytes(request);
-        var record = new PackedReader(default, value.Span);
-        record.Number();
-        record.Bytes();
-        return value.Span[1] == 0 && record.Count() is > 0 and var events
-            ? new(number, id, knownHighest, last, events, tags, value)
-            : throw reader.Damaged();
+        return new(number, id, knownHighest, last, CountEvents(value.Span), tags, value);
+    }
+
+    /// <summary>Also checks that the record has epoch 0, and at least one event.</summary>
+    private static int CountEvents(ReadOnlySpan<byte> record)
+    {
+        var reader = new PackedReader(default, record);
+        reader.Number();
+        reader.Bytes();
+        var events = reader.Count();
+        return record[1] == 0 && events > 0 ? events : throw reader.Damaged();
     }
 }

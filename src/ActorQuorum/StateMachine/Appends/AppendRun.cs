@@ -43,10 +43,16 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
 
     private static int CompareIds(AppendRecord left, AppendRecord right) => left.Id.Span.SequenceCompareTo(right.Id.Span);
 
+    private static int CompareIdsAndPlaces(AppendRecord left, AppendRecord right)
+    {
+        var order = CompareIds(left, right);
+        return order != 0 ? order : left.Number - right.Number;
+    }
+
     private void CompareHeads()
     {
         AppendRecord[] sorted = [.. batch.Records];
-        Array.Sort(sorted, static (left, right) => CompareIds(left, right) is not 0 and var order ? order : left.Number - right.Number);
+        Array.Sort(sorted, CompareIdsAndPlaces);
         long? head = null;
         for (var i = 0; i < sorted.Length; i++)
         {
@@ -56,11 +62,14 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             if (head is null) _withNewIds.Add(record);
             if (head > record.KnownHighest)
             {
+                _refused[record.Number] = 1;
+
                 // The later records of an id build on the refused one.
-                (_refused[record.Number], head) = (1, long.MaxValue);
+                head = long.MaxValue;
                 continue;
             }
 
+            Invariant.Check(record.LastSequenceNr > record.KnownHighest, "a record that was read must advance its head");
             head = record.LastSequenceNr;
             _accepted.Add(record);
             if (isFirst) _lastOfEachId.Add(record);
@@ -69,23 +78,21 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     }
 
     /// <summary>A damaged head refuses only its own id.</summary>
-    private long? ReadHead(KeyName id) => Find(_keys.Write(_key, 'h', id.Span)) is not { } head ? null
-        : head.ValueLength == 1 + sizeof(long) && head.Value.Span is [PackedWriter.Format, .. var number]
-            ? BinaryPrimitives.ReadInt64BigEndian(number)
-            : long.MaxValue;
+    private long? ReadHead(KeyName id)
+    {
+        if (Find(_keys.Write(_key, 'h', id.Span)) is not { } head) return null;
+        if (head.ValueLength != 1 + sizeof(long)) return long.MaxValue;
+        var value = head.Value.Span;
+        return value[0] == PackedWriter.Format ? BinaryPrimitives.ReadInt64BigEndian(value[1..]) : long.MaxValue;
+    }
 
+    /// <summary>Everything that can find a damaged value comes before the first put, because a refusal must change nothing.</summary>
     private void Store()
     {
-        var (count, lastPosition) = (0, 0);
-        foreach (var record in batch.Records)
-        {
-            if (_refused[record.Number] != 0) continue;
-            _positions[record.Number] = lastPosition = count + record.Events - 1;
-            count += Math.Max(record.Events, MinOffsetsPerRecord);
-        }
-
-        var (eras, lastWrite) = (Find(_keys.Eras.Span)?.Value ?? default, Find(_keys.LastWrite.Span));
-        var epoch = Find(_keys.Epoch.Span) is { } key ? new((int)Math.Min(key.Version, int.MaxValue), key.ModRevision) : Epoch.First;
+        var lastPosition = AssignPositions(out var count);
+        var eras = Find(_keys.Eras.Span)?.Value ?? default;
+        var lastWrite = Find(_keys.LastWrite.Span);
+        var epoch = ReadEpoch();
         var issued = IssuedOffsets.Decode(_keys, eras.Span, (lastWrite?.Value ?? default).Span, lastWrite?.ModRevision ?? 0, epoch);
         if (issued.Last < 0 || Math.Max(epoch.Number, Epoch.GetNumber(issued.Last)) > int.MaxValue - 3)
             throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
@@ -93,37 +100,70 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
         var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Mark: > Epoch.Revisions }];
         var mixedAt = issued.MixedAt ?? batch.Time;
         var isMixed = !isNewEra && mixedAt > 0 && Math.Abs(batch.Time - mixedAt) < MixedMicroseconds;
-        var first = !isMixed ? ChooseMarked(issued, isNewEra, count)
-            : revision < epoch.End ? Epoch.ToOffset(epoch.Number, revision - epoch.Start, 0)
-            : Epoch.GetOffsetBefore(epoch.Number + 1);
+        var first = isMixed ? ChooseUnmarked(epoch) : ChooseMarked(issued, isNewEra, count);
         var shares = batch.Sharing == Sharing.On || (batch.Sharing == Sharing.Auto && !issued.Eras.Any(era => era.HasUnmarked));
         PutEntries(tag: default, _accepted, first, shares);
         PutRecords(Epoch.GetNumber(first));
 
         // Marked offsets are the highest of their epoch, so a transaction must use the next one.
-        if (Epoch.GetNumber(first) + (isMixed ? 0 : 1) is var next && next > epoch.Number)
-            index.PutVersion(_keys.Epoch.Span, PackedWriter.Empty.Memory, revision, next);
-        var tagged = _accepted.Where(record => record.Tags.Length > 0).SelectMany(record => record.Tags, (record, tag) => (record, tag));
-        foreach (var group in tagged.GroupBy(pair => new Bytes(pair.tag.Memory), pair => pair.record))
-            PutEntries(new(group.Key.Memory), [.. group], first, shares);
+        var nextEpoch = Epoch.GetNumber(first) + (isMixed ? 0 : 1);
+        if (nextEpoch > epoch.Number) index.PutVersion(_keys.Epoch.Span, PackedWriter.Empty.Memory, revision, nextEpoch);
+        PutTagEntries(first, shares);
         var newEras = (isNewEra ? issued.Begin(batch.ClusterId, first) : issued).EncodeEras();
         if (!eras.Span.SequenceEqual(newEras)) index.Put(_keys.Eras.Span, newEras, revision);
         Put(_keys.LastWrite.Span, _value.Reset().Number(first + lastPosition).Number(isMixed ? mixedAt : 0));
     }
 
+    /// <summary>Returns the position of the last event. <paramref name="count"/> is the number of offsets that the batch takes.</summary>
+    private int AssignPositions(out int count)
+    {
+        count = 0;
+        var lastPosition = 0;
+        foreach (var record in batch.Records)
+        {
+            if (_refused[record.Number] != 0) continue;
+            lastPosition = count + record.Events - 1;
+            _positions[record.Number] = lastPosition;
+            count += Math.Max(record.Events, MinOffsetsPerRecord);
+        }
+
+        Invariant.Check(count > 0 && count <= Epoch.PositionMask, $"the {count} offsets of a batch must fit into one epoch");
+        return lastPosition;
+    }
+
+    private Epoch ReadEpoch() =>
+        Find(_keys.Epoch.Span) is { } key ? new((int)Math.Min(key.Version, int.MaxValue), key.ModRevision) : Epoch.First;
+
+    /// <summary>Returns the first offset that a transaction would get.</summary>
+    private long ChooseUnmarked(Epoch epoch) =>
+        revision < epoch.End ? Epoch.ToOffset(epoch.Number, revision - epoch.Start, 0) : Epoch.GetOffsetBefore(epoch.Number + 1);
+
     /// <summary>The epoch and the position follow the leader's clock, but never go back. A batch stays within one epoch.</summary>
     private long ChooseMarked(IssuedOffsets issued, bool isNewEra, int count)
     {
         var last = ((long)Epoch.GetNumber(issued.Last) << Epoch.PositionBits) | (issued.Last & Epoch.PositionMask);
-        var time = Math.Max(batch.Time, isNewEra ? (last | Epoch.PositionMask) + 1 : last + MinOffsetsPerRecord);
-        if ((time & Epoch.PositionMask) + count > Epoch.PositionMask) time = (time | Epoch.PositionMask) + 1;
+        var time = Math.Max(batch.Time, isNewEra ? GetNextEpochStart(last) : last + MinOffsetsPerRecord);
+        if ((time & Epoch.PositionMask) + count > Epoch.PositionMask) time = GetNextEpochStart(time);
+        var position = time & Epoch.PositionMask;
+        Invariant.Check(position + count <= Epoch.PositionMask, $"the {count} offsets from position {position} must stay in their epoch");
         var mark = isNewEra ? issued.ChooseMark(new SplitMix64((ulong)(batch.ClusterId ^ batch.Time)).Next()) : issued.Eras[^1].Mark;
-        return Epoch.ToOffset((int)(time >> Epoch.PositionBits), mark, time & Epoch.PositionMask);
+        Invariant.Check(mark > Epoch.Revisions, $"the mark {mark} must differ from those of transactions");
+        return Epoch.ToOffset((int)(time >> Epoch.PositionBits), mark, position);
+
+        static long GetNextEpochStart(long time) => (time | Epoch.PositionMask) + 1;
+    }
+
+    private void PutTagEntries(long first, bool shares)
+    {
+        var tagged = _accepted.Where(record => record.Tags.Length > 0).SelectMany(record => record.Tags, (record, tag) => (record, tag));
+        foreach (var group in tagged.GroupBy(pair => new Bytes(pair.tag.Memory), pair => pair.record))
+            PutEntries(new(group.Key.Memory), [.. group], first, shares);
     }
 
     private void PutEntries(KeyName tag, List<AppendRecord> records, long first, bool shares)
     {
-        var (prefix, epoch) = (_keys.Index(tag), Epoch.GetNumber(first));
+        var prefix = _keys.Index(tag);
+        var epoch = Epoch.GetNumber(first);
         var entries = new IndexEntry[records.Count];
         foreach (var (i, record) in records.Index())
             entries[i] = new(record.Id, record.LastSequenceNr, first + _positions[record.Number], revision);
@@ -133,10 +173,18 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
         for (var at = 0; at < entries.Length; at += size) groups.Add(Encode(entries.AsSpan(at, Math.Min(size, entries.Length - at))));
         foreach (var (key, value) in groups) index.PutInSeries(key, prefix.Length, value, revision);
 
-        // With the revision as the epoch's start, a reader takes the lower half of the offset from the position alone.
-        (byte[], byte[]) Encode(Span<IndexEntry> group) => group[^1] is var (id, last, offset, _) && shares && records.Count > 1
-            ? (SharedEntry.GetKey(prefix, epoch, revision, id, last), SharedEntry.Encode(group, _value))
-            : ([.. _keys.WriteIndexKey(_key, tag, epoch, id, last)], [.. _value.Reset().Number(revision).Number((uint)offset).Written]);
+        (byte[] Key, byte[] Value) Encode(Span<IndexEntry> group)
+        {
+            var last = group[^1];
+            if (shares && records.Count > 1)
+                return (SharedEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr), SharedEntry.Encode(group, _value));
+
+            // With the revision as the epoch's start, a reader takes the lower half of the offset from the position alone.
+            Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
+            var key = _keys.WriteIndexKey(_key, tag, epoch, last.Id, last.LastSequenceNr);
+            var value = _value.Reset().Number(revision).Number((uint)last.LastOffset).Written;
+            return (key.ToArray(), value.ToArray());
+        }
     }
 
     /// <summary>The puts are in key order, so the history need not sort them.</summary>
@@ -145,25 +193,38 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
         // The arrays are allocated side by side, so that the collector moves them as one block.
         var keys = _accepted.ConvertAll(record => _keys.Write(_key, 'e', record.Id.Span, record.LastSequenceNr).ToArray());
         var start = _value.Reset().Number(epoch).Written;
-        var values = index.AllocateValues(_accepted.ConvertAll(record => _value.Written.Length + record.Value.Length - 2));
+        var startBytes = start.Length;
+        var values = index.AllocateValues(_accepted.ConvertAll(record => startBytes + record.AfterEpoch.Length));
         for (var i = 0; i < keys.Count; i++)
         {
             start.CopyTo(values[i].Span);
-            _accepted[i].Value[2..].CopyTo(values[i][start.Length..]);
+            _accepted[i].AfterEpoch.CopyTo(values[i][startBytes..]);
             index.PutInSeries(keys[i], keys[i].Length - sizeof(long), values[i], revision);
         }
 
+        PutHeads();
+        PutNewIds();
+    }
+
+    private void PutHeads()
+    {
         var heads = index.AllocateValues(_lastOfEachId.ConvertAll(static _ => 1 + sizeof(long)));
         for (var i = 0; i < heads.Length; i++)
         {
             _value.Reset().FixedNumber(_lastOfEachId[i].LastSequenceNr).Written.CopyTo(heads[i].Span);
             index.PutAllocated(_keys.Write(_key, 'h', _lastOfEachId[i].Id.Span), heads[i], revision);
         }
+    }
+
+    private void PutNewIds()
+    {
         foreach (var record in _withNewIds)
         {
+            Invariant.Check(_refused[record.Number] == 0, "the first record of a new id cannot be refused");
             var reader = new PackedReader(default, record.Value.Span);
             reader.Number();
-            Put(_keys.Write(_key, 'n', record.Id.Span), _value.Reset().Bytes(record.Id.IsHashed ? reader.Bytes() : record.Id.Span[1..]));
+            var text = record.Id.IsHashed ? reader.Bytes() : record.Id.Span[1..];
+            Put(_keys.Write(_key, 'n', record.Id.Span), _value.Reset().Bytes(text));
         }
     }
 

@@ -28,9 +28,10 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         try
         {
             var reader = new PackedReader(default, request.Span);
-            var (prefix, id, entries) = (reader.Text(), reader.Name(request), new List<DeletedEntry>());
-            while (!reader.IsAtEnd && entries.Count < AppendBatch.MaxKeys)
-                entries.Add(new(new(reader.Bytes(request)), (int)reader.Number(), reader.Number(), reader.Number()));
+            var prefix = reader.Text();
+            var id = reader.Name(request);
+            List<DeletedEntry> entries = [];
+            while (!reader.IsAtEnd && entries.Count < AppendBatch.MaxKeys) entries.Add(ReadEntry(ref reader, request));
             var isValid = entries.TrueForAll(entry => (entry.Tag.Span.IsEmpty || entry.Tag.IsValid) && entry.Revision > 0);
             return isValid && reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), id, entries) : null;
         }
@@ -40,9 +41,13 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         }
     }
 
-    public PackedWriter Encode() => Entries.Aggregate(
-        new PackedWriter().Text(Keys.Prefix).Bytes(Id.Span),
-        (request, entry) => request.Bytes(entry.Tag.Span).Number(entry.Epoch).Number(entry.Revision).Number(entry.LastSequenceNr));
+    public PackedWriter Encode()
+    {
+        var request = new PackedWriter().Text(Keys.Prefix).Bytes(Id.Span);
+        foreach (var entry in Entries)
+            request.Bytes(entry.Tag.Span).Number(entry.Epoch).Number(entry.Revision).Number(entry.LastSequenceNr);
+        return request;
+    }
 
     /// <summary>Returns the key that an entry has if it is not shared.</summary>
     public byte[] GetKey(DeletedEntry entry) =>
@@ -63,7 +68,8 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
             else if (FindShared(index, entry) is { ValueLength: <= MaxSharedBytes } shared)
             {
                 var rest = changes.GetValueOrDefault(shared) ?? SharedEntry.Decode(shared.Key, shared.Value, entry.Epoch, entry.Revision);
-                if (rest.RemoveAll(other => other.Names(Id, entry.LastSequenceNr)) > 0) changes[shared] = rest;
+                var removed = rest.RemoveAll(other => other.Names(Id, entry.LastSequenceNr));
+                if (removed > 0) changes[shared] = rest;
             }
         }
 
@@ -76,6 +82,9 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
 
         return new(null, HasChanged: changes.Count > 0);
     }
+
+    private static DeletedEntry ReadEntry(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
+        new(Tag: new(reader.Bytes(request)), Epoch: (int)reader.Number(), Revision: reader.Number(), LastSequenceNr: reader.Number());
 
     private KeyVersion? FindShared(IKeyIndex index, DeletedEntry entry)
     {

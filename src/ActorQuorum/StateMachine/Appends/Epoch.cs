@@ -42,7 +42,8 @@ internal sealed record Epoch(int Number, long Start)
     public static long GetLastOffset(int number, KeyValue indexEntry)
     {
         var reader = new PackedReader(indexEntry);
-        var (start, position) = (reader.Number(), reader.Number());
+        var start = reader.Number();
+        var position = reader.Number();
         return ToOffset(number, Math.Min(indexEntry.CreateRevision - start, Revisions), position);
     }
 

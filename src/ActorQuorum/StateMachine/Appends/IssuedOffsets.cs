@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core;
 
 namespace ActorQuorum.StateMachine.Appends;
 
@@ -9,8 +10,12 @@ namespace ActorQuorum.StateMachine.Appends;
 /// <param name="HasUnmarked">Whether transactions have written events too.</param>
 internal readonly record struct OffsetEra(int Mark, long First, long Last, bool HasUnmarked)
 {
-    public bool MayHaveIssued(long offset) =>
-        offset >= First && (Epoch.GetMark(offset) is var mark && mark > Epoch.Revisions ? mark == Mark : HasUnmarked);
+    public bool MayHaveIssued(long offset)
+    {
+        if (offset < First) return false;
+        var mark = Epoch.GetMark(offset);
+        return mark > Epoch.Revisions ? mark == Mark : HasUnmarked;
+    }
 }
 
 /// <summary>
@@ -34,21 +39,21 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     public static IssuedOffsets Decode(
         PersistenceKeys keys, ReadOnlySpan<byte> erasValue, ReadOnlySpan<byte> lastWrite, long lastRevision, Epoch epoch)
     {
-        var (clusterId, eras) = (0L, new List<OffsetEra>());
         if (lastWrite.IsEmpty) return new(0, []);
+        var clusterId = 0L;
+        List<OffsetEra> eras = [];
         if (!erasValue.IsEmpty)
         {
             var list = new PackedReader(keys.Eras.Span, erasValue);
-            for (clusterId = list.FixedNumber(); !list.IsAtEnd && eras.Count < MaxEras;)
-                eras.Add(new((int)list.Number(), list.Number(), list.Number(), list.Number() != 0));
+            clusterId = list.FixedNumber();
+            while (!list.IsAtEnd && eras.Count < MaxEras)
+                eras.Add(new(Mark: (int)list.Number(), First: list.Number(), Last: list.Number(), HasUnmarked: list.Number() != 0));
         }
 
-        if (eras.Count == 0) eras.Add(new(0, 1, 0, HasUnmarked: true));
+        if (eras.Count == 0) eras.Add(new(Mark: 0, First: 1, Last: 0, HasUnmarked: true));
         var reader = new PackedReader(keys.LastWrite.Span, lastWrite);
         var isAppend = !reader.IsAtEnd;
-        var last = isAppend ? reader.Number()
-            : lastRevision < epoch.Start ? Epoch.ToOffset(epoch.Number - 1, Epoch.Revisions, Epoch.PositionMask)
-            : Epoch.ToOffset(epoch.Number, Math.Min(lastRevision - epoch.Start, Epoch.Revisions), Epoch.PositionMask);
+        var last = isAppend ? reader.Number() : GetLastOfTransaction(lastRevision, epoch);
         eras[^1] = eras[^1] with { Last = last, HasUnmarked = eras[^1].HasUnmarked || !isAppend };
         return new(clusterId, [.. eras]) { MixedAt = isAppend ? reader.Number() : null };
     }
@@ -59,9 +64,13 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     public long FindEndBefore(long offset) => Eras.LastOrDefault(era => era.MayHaveIssued(offset)).Last;
 
     /// <summary>Returns a mark that no era has. The seed keeps it apart from other journals, and from other restores.</summary>
-    public int ChooseMark(ulong seed) => Enumerable.Range((int)(seed % Marks), Marks)
-        .Select(number => Epoch.Revisions + 1 + (number % Marks))
-        .First(mark => Eras.All(era => era.Mark != mark));
+    public int ChooseMark(ulong seed)
+    {
+        Invariant.Check(Eras.Length < Marks, $"{Eras.Length} eras must leave a mark unused");
+        return Enumerable.Range((int)(seed % Marks), Marks)
+            .Select(number => Epoch.Revisions + 1 + (number % Marks))
+            .First(mark => Eras.All(era => era.Mark != mark));
+    }
 
     public IssuedOffsets Begin(long clusterId, long first) =>
         new(clusterId, [.. Eras.TakeLast(MaxEras - 1), new(Epoch.GetMark(first), first, first, HasUnmarked: false)]);
@@ -74,4 +83,9 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
             writer.Number(era.Mark).Number(era.First).Number(i < Eras.Length - 1 ? era.Last : 0).Number(era.HasUnmarked ? 1 : 0);
         return writer.Written.ToArray();
     }
+
+    /// <summary>Returns the highest offset that a transaction can have issued.</summary>
+    private static long GetLastOfTransaction(long revision, Epoch epoch) => revision < epoch.Start
+        ? Epoch.ToOffset(epoch.Number - 1, Epoch.Revisions, Epoch.PositionMask)
+        : Epoch.ToOffset(epoch.Number, Math.Min(revision - epoch.Start, Epoch.Revisions), Epoch.PositionMask);
 }

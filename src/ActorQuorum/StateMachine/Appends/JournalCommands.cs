@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
@@ -24,13 +25,17 @@ internal static class JournalCommands
     /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
     public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision)
     {
+        Invariant.Check(Is(kind), $"{kind} is not a command of a journal");
         var before = index.HasFiles ? index.Freeze() : null;
         try
         {
-            return kind == CommandKind.Append && AppendBatch.Read(request) is { } append ? new AppendRun(index, append, revision).Apply()
-                : kind == CommandKind.DeleteEvents && DeleteBatch.Read(request) is { } delete ? delete.Apply(index, revision)
-                : kind == CommandKind.TrimEvents && RecordTrim.Read(request) is { } trim ? trim.Apply(index, revision)
-                : new(Refusal.MalformedMessage);
+            var outcome = kind switch
+            {
+                CommandKind.Append => Append(index, request, revision),
+                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision),
+                _ => RecordTrim.Read(request)?.Apply(index, revision),
+            };
+            return outcome ?? new(Refusal.MalformedMessage);
         }
         catch (InvalidDataException damage)
         {
@@ -42,4 +47,7 @@ internal static class JournalCommands
             throw;
         }
     }
+
+    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision) =>
+        AppendBatch.Read(request) is { } batch ? new AppendRun(index, batch, revision).Apply() : null;
 }

@@ -18,8 +18,15 @@ internal readonly struct KeyName
 
     public ReadOnlySpan<byte> Span => _bytes.Span;
 
-    public bool IsValid => Span is [var first, .. var rest]
-        && (first == HashMarker ? rest.Length == SHA256.HashSizeInBytes : first <= MaxPlainBytes && rest.Length == first);
+    public bool IsValid
+    {
+        get
+        {
+            if (Span.IsEmpty) return false;
+            var length = Span.Length - 1;
+            return IsHashed ? length == SHA256.HashSizeInBytes : length <= MaxPlainBytes && length == Span[0];
+        }
+    }
 
     /// <summary>Whether the name is the hash of a long text. The value must then hold the text.</summary>
     public bool IsHashed => Span[0] == HashMarker;

@@ -41,7 +41,11 @@ internal ref struct PackedReader
     }
 
     /// <summary>Reads the length of a list whose items take at least one byte each.</summary>
-    public int Count() => Number() is var count and >= 0 && count <= _rest.Length ? (int)count : throw Damaged();
+    public int Count()
+    {
+        var count = Number();
+        return count >= 0 && count <= _rest.Length ? (int)count : throw Damaged();
+    }
 
     public long FixedNumber() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
 

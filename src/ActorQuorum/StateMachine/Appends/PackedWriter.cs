@@ -30,8 +30,14 @@ internal sealed class PackedWriter
     public PackedWriter Number(long number)
     {
         var span = _buffer.GetSpan(MaxNumberBytes);
-        var (length, rest) = (0, (ulong)number);
-        for (; rest >= 0x80; rest >>= 7) span[length++] = (byte)(rest | 0x80);
+        var length = 0;
+        var rest = (ulong)number;
+        while (rest >= 0x80)
+        {
+            span[length++] = (byte)(rest | 0x80);
+            rest >>= 7;
+        }
+
         span[length++] = (byte)rest;
         _buffer.Advance(length);
         return this;

@@ -19,8 +19,13 @@ internal sealed class PersistenceKeys
     public PersistenceKeys(string keyPrefix)
     {
         _root = [.. Horizon.JournalRoot, .. Encoding.ASCII.GetBytes(keyPrefix), (byte)'/'];
-        (Epoch, LastWrite, AllIndex, Ids, Uploads) = (Key('o'), Key('w'), Key('a'), Key('n'), Key('u'));
-        (Prefix, Eras) = (keyPrefix, Key('v'));
+        Prefix = keyPrefix;
+        Eras = Key('v');
+        Epoch = Key('o');
+        LastWrite = Key('w');
+        AllIndex = Key('a');
+        Ids = Key('n');
+        Uploads = Key('u');
     }
 
     public string Prefix { get; }

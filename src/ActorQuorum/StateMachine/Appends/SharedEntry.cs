@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
+using ActorQuorum.Core;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 
@@ -26,8 +27,11 @@ internal static class SharedEntry
     private const byte Marker = 0xfe;
 
     /// <summary>The first key of this range is the only one that can have the entry.</summary>
-    public static KeyInterval Search(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr) =>
-        new(GetKey(index, epoch, revision, id, lastSequenceNr), GetKey(index, epoch, revision + 1, default, 0).AsMemory(..^sizeof(long)));
+    public static KeyInterval Search(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
+    {
+        var nextRevision = GetKey(index, epoch, revision + 1, default, 0).AsMemory(..^sizeof(long));
+        return new(GetKey(index, epoch, revision, id, lastSequenceNr), nextRevision);
+    }
 
     public static byte[] GetKey(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
     {
@@ -40,6 +44,7 @@ internal static class SharedEntry
 
     public static byte[] Encode(ReadOnlySpan<IndexEntry> entries, PackedWriter scratch)
     {
+        Invariant.Check(entries.Length is > 0 and <= MaxEntries, $"a shared key cannot have {entries.Length} entries");
         scratch.Reset();
         foreach (var entry in entries) scratch.Bytes(entry.Id.Span).Number(entry.LastSequenceNr).Number((uint)entry.LastOffset);
         return [Format, .. scratch.Written[1..]];
@@ -50,14 +55,22 @@ internal static class SharedEntry
         var reader = new PackedReader(key, value.Span, Format);
         List<IndexEntry> entries = [];
         while (!reader.IsAtEnd && entries.Count < MaxEntries)
-            entries.Add(new(reader.Name(value), reader.Number(), Epoch.GetOffsetBefore(epoch) | (uint)reader.Number(), revision));
+        {
+            var id = reader.Name(value);
+            var lastSequenceNr = reader.Number();
+            var lastOffset = Epoch.GetOffsetBefore(epoch) | (uint)reader.Number();
+            entries.Add(new(id, lastSequenceNr, lastOffset, revision));
+        }
+
         return reader.IsAtEnd && entries.Count > 0 ? entries : throw reader.Damaged();
     }
 
     /// <summary>Returns the entries of an index key, whether it is shared or not.</summary>
     public static List<IndexEntry> Read(ByteString index, KeyValue stored)
     {
-        var (key, epoch, revision) = (stored.Key, PersistenceKeys.GetEpoch(index, stored.Key), stored.CreateRevision);
+        var key = stored.Key;
+        var epoch = PersistenceKeys.GetEpoch(index, key);
+        var revision = stored.CreateRevision;
         return key[index.Length + sizeof(int)] == Marker
             ? Decode(key.Span, stored.Value.Memory, epoch, revision)
             : [new(PersistenceKeys.GetId(index, key), PersistenceKeys.GetSequenceNr(key), Epoch.GetLastOffset(epoch, stored), revision)];
