@@ -6,8 +6,6 @@ namespace ActorQuorum.TestKit;
 /// <summary>Chooses the settings of a run's nodes from its seed.</summary>
 internal static class RandomSettings
 {
-    public const long MinSnapshotRateBytes = 16 << 10;
-
     private const long MinSegmentBytes = 16 << 10;
     private const int SegmentDoublings = 8;
     private const long TinySegmentBytes = 1 << 10;
@@ -86,7 +84,7 @@ internal static class RandomSettings
             Entries = MinEntries << (int)random.Below(EntriesDoublings),
             SizeBytes = MinSegmentBytes << (int)random.Below(SegmentDoublings),
             TrailingEntries = (int)random.Below(MaxTrailing),
-            RateBytes = MinSnapshotRateBytes << (int)random.Below(RateDoublings),
+            RateBytes = MinSegmentBytes << (int)random.Below(RateDoublings),
             ChunkSizeBytes = MinChunkBytes << (int)random.Below(ChunkDoublings),
             HeldEntries = SmallBatch << (int)random.Below(HeldDoublings),
         };

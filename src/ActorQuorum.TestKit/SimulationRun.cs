@@ -30,7 +30,6 @@ public sealed class SimulationRun
     // The time limit for each recovery step after the faults end. It is generous because the catch-up rate can be as low as 8
     // KiB/s.
     private const double SettleSeconds = 90;
-    private const int SlowSnapshotDivisor = 16;
     private const int RevisionsKept = 10;
     private const int Watchers = 4;
     private const int MaxSnapshotCuts = 60;
@@ -41,7 +40,6 @@ public sealed class SimulationRun
     private static readonly TimeSpan s_compactionPause = TimeSpan.FromMilliseconds(700);
     private readonly SimulationOptions _options;
     private readonly bool _hasValueFiles;
-    private readonly double _settleSeconds = SettleSeconds;
     private readonly ImmutableArray<FaultKind> _allowedFaults;
     private readonly CompactionOptions? _compaction;
     private readonly List<Operation<KeyValueInput, KeyValueOutput>> _history = [];
@@ -63,14 +61,9 @@ public sealed class SimulationRun
 
         // This fault changes a value in memory.
         if (hasIndexFiles) _allowedFaults = _allowedFaults.Remove(FaultKind.FlipBit);
+        var hasLargeSnapshots = options.LargeSnapshots && _hasValueFiles && options.Snapshots && !hasIndexFiles;
         var limits = RandomSettings.ChooseLimits(options.Seed);
         var snapshots = options.Snapshots ? RandomSettings.ChooseSnapshots(options.Seed) : null;
-        if (options.SlowSnapshots && _hasValueFiles && snapshots is not null)
-        {
-            snapshots = snapshots with { RateBytes = RandomSettings.MinSnapshotRateBytes / SlowSnapshotDivisor };
-            _settleSeconds *= SlowSnapshotDivisor;
-        }
-
         _compaction = options.CompactsItself ? RandomSettings.ChooseCompaction(options.Seed) : null;
         TimeSpan? checkInterval = _hasValueFiles || _allowedFaults.Contains(FaultKind.FlipBit)
             ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
@@ -83,9 +76,12 @@ public sealed class SimulationRun
         if (priorities is not null) _priorities = new(Cluster, priorities);
         if (options.IdempotencyKeys) Add(new KeyedWriter(Cluster, new(options.Seed ^ 0x1DE4_9073)));
         if (options.Journal) Add(new JournalWorkload(Programs));
+        if (hasLargeSnapshots) Add(new LargeSnapshotWriter(Cluster));
         if (options.SlowReaders && _hasValueFiles) Cluster.SlowReads = new(Cluster, new(options.Seed ^ 0x5107_4EAD));
 
-        NodeOptions Configure(NodeOptions node) => limits(node) with
+        NodeOptions Configure(NodeOptions node) => hasLargeSnapshots ? LargeSnapshotWriter.Configure(Choose(node)) : Choose(node);
+
+        NodeOptions Choose(NodeOptions node) => limits(node) with
         {
             Election = node.Election with { Priority = (options.Priorities ?? priorities)?.Invoke(node.Name) ?? node.Election.Priority },
             Snapshot = snapshots ?? node.Snapshot,
@@ -232,31 +228,31 @@ public sealed class SimulationRun
     {
         try
         {
-            Cluster.RunUntilLeader(_settleSeconds);
+            Cluster.RunUntilLeader(SettleSeconds);
             foreach (var client in _clients) client.IsStopped = true;
             foreach (var holder in _leaseClients) holder.IsStopped = true;
             Cluster.RunUntil(
                 () => _clients.TrueForAll(client => !client.IsBusy) && _leaseClients.TrueForAll(holder => !holder.IsBusy),
-                "every request has ended", _settleSeconds);
-            foreach (var workload in _workloads) workload.Finish(_settleSeconds);
+                "every request has ended", SettleSeconds);
+            foreach (var workload in _workloads) workload.Finish(SettleSeconds);
             if (_workloads.Count > 0)
-                Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", _settleSeconds);
-            if (_options.Changes) Cluster.RunUntilSettled(_settleSeconds);
-            Cluster.RunUntilConverged(_settleSeconds);
-            Cluster.RunUntil(() => !Cluster.HasDamage, "all damage is repaired", _settleSeconds);
+                Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
+            if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
+            Cluster.RunUntilConverged(SettleSeconds);
+            Cluster.RunUntil(() => !Cluster.HasDamage, "all damage is repaired", SettleSeconds);
             Cluster.RunUntil(
                 () => Cluster.RepairsInProgress == 0 && Cluster.Members.All(node => node.CanVote && !Cluster.IsOutdated(node)),
-                "every node may vote again", _settleSeconds);
-            Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", _settleSeconds);
-            if (_options.Changes) Cluster.RunUntilConverged(_settleSeconds);
-            Cluster.RunUntil(HasFinalLevel, "the feature level has risen", _settleSeconds);
+                "every node may vote again", SettleSeconds);
+            Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
+            if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
+            Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);
             _priorities?.Require();
             foreach (var watcher in _watchers) watcher.StartCatchingUp();
-            Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", _settleSeconds);
-            Cluster.RunUntilValuesAreSound(_settleSeconds);
+            Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", SettleSeconds);
+            Cluster.RunUntilValuesAreSound(SettleSeconds);
 
             // The cluster may have compacted the history in the meantime.
-            Cluster.RunUntilConverged(_settleSeconds);
+            Cluster.RunUntilConverged(SettleSeconds);
         }
         catch (TimeoutException timeout)
         {

@@ -65,8 +65,8 @@ public sealed record SimulationOptions
     /// <summary>Whether reads, watches, hashes and backups take time in the runs with value files.</summary>
     internal bool SlowReaders { get; init; }
 
-    /// <summary>Whether the runs with value files write snapshots so slowly that space is reclaimed meanwhile.</summary>
-    internal bool SlowSnapshots { get; init; }
+    /// <summary>Whether runs with value files, but without index files, write snapshots in two pieces.</summary>
+    internal bool LargeSnapshots { get; init; }
 
     /// <summary>Whether half of the programs do not notice that their connection is cut, so that their requests time out.</summary>
     internal bool SilentCuts { get; init; }

@@ -17,6 +17,9 @@ internal sealed record CommittedChange(long Revision, string Key, string? Value,
 /// </summary>
 internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce writes)
 {
+    /// <summary>No watcher sees a longer key, and comparing one after each entry would be slow.</summary>
+    private const int MaxWatchedKeyBytes = 64 << 10;
+
     private static readonly KeyInterval s_all = new(new byte[] { 0 }, new byte[] { 0 });
     private readonly KeyValueStore _store = new();
     private readonly List<CommittedChange> _all = [];
@@ -42,7 +45,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         if (_store.Revision == before) return;
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
         foreach (var slot in _store.View.Keys.Scan(s_all))
-            if (!Horizon.IsJournal(slot.Key))
+            if (!Horizon.IsJournal(slot.Key) && slot.Key.Length <= MaxWatchedKeyBytes)
                 content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {

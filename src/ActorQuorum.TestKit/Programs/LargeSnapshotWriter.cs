@@ -1,0 +1,53 @@
+using ActorQuorum.Actors;
+using ActorQuorum.Configuration;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>
+/// Makes each snapshot so large that it is written in two pieces, with a pause between them. The first piece refers to values that
+/// the node can move in that pause. The keys are outside the ranges of all watchers.
+/// </summary>
+internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
+{
+    private const int MaxLongPuts = 3;
+    private const int ShortKeys = 8;
+    private const int ValueBytes = 100;
+    private const long RateBytes = 2 * UpkeepDisk.PieceBytes;
+
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(50);
+
+    private SimulatedRequest? _longPut;
+    private int _longPuts;
+    private int _shortPuts;
+    private bool _isStopped;
+
+    /// <summary>Raises the limits that would make a transfer of such a snapshot take minutes.</summary>
+    public static NodeOptions Configure(NodeOptions node) => node with
+    {
+        Snapshot = node.Snapshot with { RateBytes = RateBytes, ChunkSizeBytes = UpkeepDisk.PieceBytes / 8 },
+        Limits = node.Limits with { CatchUpRateBytes = RateBytes },
+    };
+
+    public void Start() => cluster.Simulation.After(s_pause, () =>
+    {
+        if (_isStopped) return;
+        if (cluster.Leader is { } leader) Put(leader);
+        Start();
+    });
+
+    public void Finish(double withinSeconds) => _isStopped = true;
+
+    private void Put(SimulatedNode leader)
+    {
+        if (_longPut is null or { Error: not null } && _longPuts < MaxLongPuts)
+        {
+            _longPuts++;
+            _longPut = cluster.Put(leader, new('j', UpkeepDisk.PieceBytes), "");
+            return;
+        }
+
+        _shortPuts++;
+        cluster.Put(leader, $"i{_shortPuts % ShortKeys}", $"{_shortPuts}".PadRight(ValueBytes, '.'));
+    }
+}
