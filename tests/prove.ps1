@@ -6,7 +6,7 @@ $aq = 'src/ActorQuorum.Cli/bin/Debug/net10.0/aq.dll'
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
-$seeds = '\d+ of \d+ seeds \(\S+\)|\d+ (faults|repeated writes|values healed|masterships)'
+$seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|repeated writes|values healed|masterships)'
 
 # Each proof is the arguments of dotnet, and a pattern for the figures in its output.
 $proofs = [ordered]@{
@@ -15,7 +15,7 @@ $proofs = [ordered]@{
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
     native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
-    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 11)"), $seeds
+    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 9)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'

@@ -30,6 +30,8 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         ChoosesPriorities = true,
         IdempotencyKeys = true,
         SlowReaders = true,
+        LargeSnapshots = seed % 5 == 0,
+        SilentCuts = true,
         Journal = seed % 7 < 3,
     };
 

@@ -39,6 +39,14 @@ internal static class SimulateCommand
             Description = "The election protocol: raft or constant.", HelpName = "NAME", DefaultValueFactory = _ => "raft",
         };
         protocol.AcceptOnlyFromAmong("raft", "constant");
+        var runs = new Option<string>("--runs")
+        {
+            Description = "The runs of each seed with Raft: faults, pressure, or all. "
+                + "Under pressure, the seed draws a load for three nodes with small disks, and ignores --nodes, --duration and --faults.",
+            HelpName = "NAME",
+            DefaultValueFactory = _ => "all",
+        };
+        runs.AcceptOnlyFromAmong("all", "faults", "pressure");
         var trace = new Option<string?>("--trace")
         {
             Description = "Write all events of the run to a file (only with one seed).", HelpName = "FILE",
@@ -46,18 +54,22 @@ internal static class SimulateCommand
         var view = new Option<bool>("--view") { Description = "Replay a run in the browser. With --seeds: the first run that fails." };
         var command = new DocumentedCommand(
             "simulate",
-            "Runs whole clusters in virtual time with random faults, and checks all guarantees at every step. "
+            "Runs whole clusters in virtual time with random faults and loads, and checks all guarantees at every step. "
             + "Repeat a failed run with its seed.",
             "aq simulate --seeds 1..1000",
             "aq simulate --seed 42 --nodes 3 --faults crash,partition --trace run.txt",
             "aq simulate --seed 42 --view",
+            "aq simulate --seed 42 --runs pressure",
             "aq simulate --protocol constant --seeds 1..1000")
         {
-            seed, seeds, nodes, duration, faults, protocol, trace, view,
+            seed, seeds, nodes, duration, faults, protocol, runs, trace, view,
         };
         command.SetAction((parsed, cancellationToken) =>
         {
             var range = ParseSeedRange(parsed.GetValue(seed), parsed.GetValue(seeds));
+            var chosenRuns = parsed.GetValue(runs)!;
+            if (chosenRuns == "pressure" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
+                throw new CommandFailedException(ExitCode.Usage, "--runs pressure works neither with --view nor with --protocol constant.");
             if (parsed.GetValue(protocol) == "constant")
             {
                 if (parsed.GetValue(view))
@@ -76,7 +88,7 @@ internal static class SimulateCommand
                 NumberRange.Check("--nodes", parsed.GetValue(nodes), 1, RunSettings.MaxNodes),
                 duration.GetValue(parsed),
                 parsed.GetValue(faults)!);
-            if (!parsed.GetValue(view)) return RunAsync(settings, range, parsed.GetValue(trace), cancellationToken);
+            if (!parsed.GetValue(view)) return RunAsync(settings, chosenRuns, range, parsed.GetValue(trace), cancellationToken);
             if (parsed.GetValue(trace) is not null) throw new CommandFailedException(ExitCode.Usage, "pass --trace or --view, not both.");
             return parsed.GetValue(seeds) is null
                 ? ReplaySession.RunAsync(parsed.GetValue(seed) is null ? "#/replay" : settings.GetReplayFragment(range.First))
@@ -93,12 +105,20 @@ internal static class SimulateCommand
         _ => new(1, 100),
     };
 
-    private static async Task<int> RunAsync(RunSettings settings, SeedRange range, string? trace, CancellationToken cancellationToken)
+    private static async Task<int> RunAsync(
+        RunSettings settings, string runs, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
         using var file = OpenTrace(trace, range);
-        if (await FindFailureAsync(settings, file, range, cancellationToken) is not { } failed) return ExitCode.Ok;
-        PrintFailure(failed, settings);
-        return ExitCode.Failed;
+        if (runs != "pressure" && await FindFailureAsync(settings, file, range, cancellationToken) is { } failed)
+        {
+            PrintFailure(failed, settings);
+            return ExitCode.Failed;
+        }
+
+        if (runs == "faults") return ExitCode.Ok;
+        var batch = new PressureBatch(file, range);
+        await SweepAsync(batch, range, () => "seeds under pressure", cancellationToken);
+        return batch.Report();
     }
 
     private static async Task<int> ViewFailureAsync(RunSettings settings, SeedRange range, CancellationToken cancellationToken)
@@ -113,7 +133,7 @@ internal static class SimulateCommand
         RunSettings settings, TextWriter? trace, SeedRange range, CancellationToken cancellationToken)
     {
         var batch = new SimulationBatch(settings, trace, range);
-        await ShowProgressAsync(batch, range, batch.SweepAsync(cancellationToken));
+        await SweepAsync(batch, range, () => DescribeProgress(batch), cancellationToken);
         Summarize(batch, range);
         return batch.Failed;
     }
@@ -139,8 +159,9 @@ internal static class SimulateCommand
         }
     }
 
-    private static async Task ShowProgressAsync(SimulationBatch batch, SeedRange range, Task running)
+    private static async Task SweepAsync(SeedSweep sweep, SeedRange range, Func<string> describe, CancellationToken cancellationToken)
     {
+        var running = sweep.SweepAsync(cancellationToken);
         if (Console.IsOutputRedirected || range.Count == 1)
         {
             await running;
@@ -152,20 +173,22 @@ internal static class SimulateCommand
             .StartAsync(async progress =>
             {
                 var bar = progress.AddTask("seeds", maxValue: range.Count);
-                while (await Task.WhenAny(running, Task.Delay(RedrawInterval)) != running) UpdateProgress(bar, batch);
-                UpdateProgress(bar, batch);
+                while (await Task.WhenAny(running, Task.Delay(RedrawInterval)) != running) Update(bar);
+                Update(bar);
                 await running;
             });
+
+        void Update(ProgressTask bar)
+        {
+            bar.Value = sweep.CompletedSeeds;
+            bar.Description = describe();
+        }
     }
 
-    private static void UpdateProgress(ProgressTask bar, SimulationBatch batch)
-    {
-        bar.Value = batch.CompletedSeeds;
-        bar.Description = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{batch.Rate:F0} virtual s/s, {batch.Coverage.Elections} elections, {batch.Coverage.Truncations} truncations, "
-            + $"{batch.Coverage.CrashesMidWrite} crashes mid-write");
-    }
+    private static string DescribeProgress(SimulationBatch batch) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{batch.Rate:F0} virtual s/s, {batch.Coverage.Elections} elections, {batch.Coverage.Truncations} truncations, "
+        + $"{batch.Coverage.CrashesMidWrite} crashes mid-write");
 
     private static void Summarize(SimulationBatch batch, SeedRange range)
     {

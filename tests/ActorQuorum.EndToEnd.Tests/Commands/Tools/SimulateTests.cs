@@ -15,6 +15,17 @@ public sealed class SimulateTests
         first.ExitCode.ShouldBe(0, first.ToString());
         Hash(first).ShouldStartWith("trace hash ");
         Hash(second).ShouldBe(Hash(first));
+        PressureHash(second).ShouldBe(PressureHash(first));
+    }
+
+    [Fact]
+    public async Task The_replay_command_of_a_run_under_pressure_runs_nothing_else()
+    {
+        var run = await CliProcess.SucceedAsync(PressureBatch.GetReplayCommand(8).Split(' ')[1..]);
+
+        run.Output.ShouldContain("1 of 1 seeds (8..8) under pressure");
+        run.Output.ShouldContain("shape: ");
+        run.Output.ShouldNotContain("elections");
     }
 
     [Fact]
@@ -35,8 +46,10 @@ public sealed class SimulateTests
     [Fact]
     public async Task Membership_changes_are_simulated_on_request()
     {
-        var run = await CliProcess.SucceedAsync("simulate", "--seed", "7", "--duration", "5", "--nodes", "3", "--faults", "members");
+        var run = await CliProcess.SucceedAsync(
+            "simulate", "--seed", "7", "--duration", "5", "--nodes", "3", "--faults", "members", "--runs", "faults");
 
+        run.Output.ShouldNotContain("under pressure");
         run.Output.ShouldNotContain(" 0 voter changes, 0 joins");
     }
 
@@ -44,7 +57,8 @@ public sealed class SimulateTests
     [Trait("Length", "long")]
     public async Task Nodes_go_solo_and_are_reset_on_request()
     {
-        var run = await CliProcess.RunAsync("simulate", "--seeds", "1..4", "--duration", "10", "--nodes", "3", "--faults", "solo,reset");
+        var run = await CliProcess.RunAsync(
+            "simulate", "--seeds", "1..4", "--duration", "10", "--nodes", "3", "--faults", "solo,reset", "--runs", "faults");
 
         run.ExitCode.ShouldBe(0, run.ToString());
         run.Output.ShouldContain("4 of 4 seeds (1..4)");
@@ -64,6 +78,8 @@ public sealed class SimulateTests
     [InlineData("--trace needs a single --seed", "--trace", "x.txt")]
     [InlineData("--trace or --view, not both", "--trace", "x.txt", "--view")]
     [InlineData("--view shows Raft only", "--view", "--protocol", "constant")]
+    [InlineData("--runs pressure works neither", "--runs", "pressure", "--view")]
+    [InlineData("--runs pressure works neither", "--runs", "pressure", "--protocol", "constant")]
     public async Task An_invalid_command_line_exits_with_code_2_and_prints_the_reason(string expectedError, params string[] arguments)
     {
         var result = await CliProcess.RunAsync(["simulate", .. arguments]);
@@ -71,6 +87,9 @@ public sealed class SimulateTests
         result.ExitCode.ShouldBe(2, result.ToString());
         result.Errors.ShouldContain(expectedError);
     }
+
+    private static string PressureHash(CliProcess run) =>
+        run.Output.Split('\n').Single(line => line.StartsWith("under pressure, trace hash", StringComparison.Ordinal));
 
     private static string Hash(CliProcess run) =>
         run.Output.Split('\n').Single(line => line.StartsWith("trace hash", StringComparison.Ordinal));

@@ -1,0 +1,65 @@
+using System.Globalization;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.TestKit.Pressure;
+
+namespace ActorQuorum.Cli.Simulations;
+
+/// <summary>Runs the seeds of a Raft cluster under pressure, and prints the totals.</summary>
+internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
+{
+    private readonly Dictionary<PressureEvent, long> _counts = Enum.GetValues<PressureEvent>().ToDictionary(kind => kind, _ => 0L);
+    private PressureRun? _last;
+
+    public static string GetReplayCommand(ulong seed) =>
+        string.Create(CultureInfo.InvariantCulture, $"aq simulate --seed {seed} --runs pressure");
+
+    /// <returns>The exit code.</returns>
+    public int Report()
+    {
+        Summarize();
+        if (Failed is not { } failed) return ExitCode.Ok;
+        PrintFailure(failed);
+        return ExitCode.Failed;
+    }
+
+    protected override void Run(ulong seed)
+    {
+        var run = new PressureRun(new() { Seed = seed, Trace = trace });
+        run.Execute();
+        lock (Gate)
+        {
+            foreach (var (kind, count) in run.Counts) _counts[kind] += count;
+            _last = run;
+        }
+    }
+
+    /// <summary>Runs the failed seed again to print its last events.</summary>
+    private static void PrintFailure(FailedSeed failed)
+    {
+        Console.WriteLine($"seed {failed.Seed} violated a guarantee under pressure: {failed.Reason}");
+        var run = new PressureRun(new() { Seed = failed.Seed, Trace = TextWriter.Null });
+        if (FailsAgain(run.Execute))
+        {
+            foreach (var line in run.Cluster.LastEvents) Console.WriteLine("  " + line);
+            Console.WriteLine(run.Cluster.Describe());
+        }
+
+        Console.WriteLine($"replay: {GetReplayCommand(failed.Seed)}");
+    }
+
+    private void Summarize()
+    {
+        Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) under pressure");
+        Console.WriteLine(
+            $"reached: {_counts[PressureEvent.AcceptedWrite]} writes, {_counts[PressureEvent.RefusedWrite]} refused for space, "
+            + $"{_counts[PressureEvent.FullStore]} full stores, {_counts[PressureEvent.Delete]} deletes, "
+            + $"{_counts[PressureEvent.JournalDelete]} deletes of events, {_counts[PressureEvent.LargeLeaseEnd]} large leases ended, "
+            + $"{_counts[PressureEvent.NewLock]} locks taken, {_counts[PressureEvent.WatchedChange]} changes watched, "
+            + $"{_counts[PressureEvent.CompactedWatch]} watches compacted, {_counts[PressureEvent.AccountCheck]} checks of the accounts, "
+            + $"{_counts[PressureEvent.SharedDisk]} disks filled by others, {_counts[PressureEvent.Crash]} crashes, "
+            + $"{_counts[PressureEvent.DamagedIndex]} index files damaged");
+        if (Seeds.Count > 1 || _last is not { } run) return;
+        Console.WriteLine($"shape: {run.Shape}");
+        Console.WriteLine($"under pressure, trace hash {run.Cluster.TraceHash:x16} after {run.Cluster.Steps} steps");
+    }
+}
