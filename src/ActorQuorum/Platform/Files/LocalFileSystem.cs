@@ -43,11 +43,7 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public void FlushDirectory(string directory) => PlatformCalls.FlushDirectory(directory);
 
-    public long GetFreeBytes(string directory)
-    {
-        string full = Path.GetFullPath(directory);
-        return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(full)! : full).AvailableFreeSpace;
-    }
+    public long GetFreeBytes(string directory) => FreeSpace.Measure(directory);
 
     public IDisposable? TryLock(string path)
     {
