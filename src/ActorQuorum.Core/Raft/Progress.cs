@@ -48,6 +48,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public bool IsProbeInFlight { get; set; }
 
+    /// <summary>Whether a large probe was sent at <see cref="NextIndex"/>. It may still be on its way.</summary>
+    public bool HasLargeProbe { get; set; }
+
     /// <summary>Whether a snapshot is being sent or installed. In this state, the leader sends heartbeats but no entries.</summary>
     public bool IsSnapshotting { get; private set; }
 
@@ -213,6 +216,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     private void Probe()
     {
         IsProbing = true;
+        HasLargeProbe = false;
         IsProbeInFlight = false;
         _inFlight.Clear();
     }

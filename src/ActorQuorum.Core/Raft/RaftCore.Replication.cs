@@ -6,6 +6,8 @@ namespace ActorQuorum.Core.Raft;
 /// <content>Log replication: Raft §5.3, with batches, pipelining, a limited window and fast backtracking.</content>
 internal sealed partial class RaftCore
 {
+    private const int MaxRepeatedProbeBytes = 1 << 10;
+
     private long _verifiedIndex;
     private MemberId _acknowledgeTo;
     private long _acknowledgeTerm;
@@ -50,13 +52,16 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Sends a single AppendEntries to find where the logs match. The probe is empty if the follower is unreachable or may still be
-    /// installing a snapshot, or if the entries are not in memory.
+    /// installing a snapshot, or if the entries are not in memory. A large probe is repeated without its entries, because their copies
+    /// would pile up on a slow link.
     /// </summary>
     private void Probe(Progress follower)
     {
         var omitEntries = !IsReachable(follower) || follower.MatchIndex < follower.SnapshotIndex || follower.NextIndex > _log.LastIndex;
-        var sizeBytes = omitEntries ? 0 : GetAppendBudget(follower);
-        SendAppend(follower, sizeBytes == 0 ? [] : TakeEntries(follower, sizeBytes));
+        var sizeBytes = omitEntries || follower.HasLargeProbe ? 0 : GetAppendBudget(follower);
+        var entries = sizeBytes == 0 ? [] : TakeEntries(follower, sizeBytes);
+        SendAppend(follower, entries);
+        follower.HasLargeProbe |= entries.Sum(entry => (long)entry.SizeBytes) > MaxRepeatedProbeBytes;
         follower.IsProbeInFlight = true;
     }
 

@@ -70,7 +70,9 @@ internal sealed partial class RaftCore
     private long MinIndexWithin(long entries, long sizeBytes) =>
         Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
 
-    private bool NeedsRetainedEntries(Progress follower) => follower.IsSnapshotting || (follower.IsCatchingUp && IsReachable(follower));
+    /// <summary>A follower is silent while a large entry crosses a slow link. A lost connection leaves nothing in flight.</summary>
+    private bool NeedsRetainedEntries(Progress follower) =>
+        follower.IsSnapshotting || (follower.IsCatchingUp && (IsReachable(follower) || follower.InFlightCount > 0));
 
     private bool NeedsSnapshot(Progress follower) => follower.NextIndex <= _log.BaseIndex;
 

@@ -7,6 +7,11 @@ namespace ActorQuorum.Remoting;
 /// <summary>Sends messages to the other members. Calls never block and never throw.</summary>
 internal interface IPeers
 {
+    /// <summary>
+    /// Whether a message is arriving slowly, so that an overdue answer may still be on its way. Its sender is not known before its end.
+    /// </summary>
+    bool IsReceivingSlowly => false;
+
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>
     /// <returns>False if the message definitely was not sent.</returns>
     bool Send(RaftMessage message);
@@ -31,6 +36,11 @@ internal interface IPeers
 
     /// <summary>The default is for peers without sockets, which have no queue.</summary>
     PeerQueue MeasureQueue(MemberId member) => default;
+
+    /// <summary>
+    /// Returns how long ago a member reported that it is in the middle of a message from this node, or null if that was not recently.
+    /// </summary>
+    TimeSpan? GetReceiptAge(MemberId member) => null;
 
     /// <summary>Returns null for an unknown member, and for peers that do not serialize their messages.</summary>
     PeerTraffic? GetTraffic(MemberId member) => null;

@@ -43,6 +43,8 @@ internal sealed partial class RemotePeers : IPeers
 
     public int PeerCount => _peers.Count;
 
+    public bool IsReceivingSlowly => SendQueues.Get(_system).IsSlowFrameArriving;
+
     /// <summary>Starts accepting messages. The node's actors must already exist.</summary>
     /// <param name="node">The NodeActor. Receives <see cref="PeerLost"/> and <see cref="UnknownPeerConnected"/>.</param>
     public void Start(IActorRef node)
@@ -108,6 +110,9 @@ internal sealed partial class RemotePeers : IPeers
 
     public PeerQueue MeasureQueue(MemberId member) =>
         _peers.TryGetValue(member, out var peer) ? SendQueues.Get(_system).Measure(peer.Address) : default;
+
+    public TimeSpan? GetReceiptAge(MemberId member) =>
+        _peers.TryGetValue(member, out var peer) ? SendQueues.Get(_system).GetReceiptAge(peer.Address) : null;
 
     /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)

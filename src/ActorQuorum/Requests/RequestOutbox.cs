@@ -25,15 +25,22 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     // How long a large reply may stay queued. By default this is 5 s, so the follower gets an error before its request times out.
     private const int MaxWaitTicks = 100;
 
+    // A request that times out stays in the connection's queue. On a slow link, the clients' retries would pile up behind it.
+    private const int MaxQueuedBytes = 8 << 20;
+
     private readonly Dictionary<MemberId, Batch> _batches = [];
     private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes, long LastTick)> _waiting = [];
     private List<Forward> _unsent = [];
+    private MemberId _forwardedTo;
+    private MemberId _backedUp;
     private int _largeBytes;
     private long _ticks;
 
     /// <summary>Sends a request to the leader. Returns false if it definitely was not sent.</summary>
     public bool Send(MemberId to, Forward forward)
     {
+        _forwardedTo = to;
+        if (to == _backedUp) return false;
         if (forward.Payload.Length > SmallBytes) return peers.Send(to, forward);
         if (!peers.GetConnectionStatus(to).IsConnected) return false;
         BatchFor(to, forward.Payload.Length).Forwards.Add(forward);
@@ -45,6 +52,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     {
         _largeBytes = 0;
         _ticks++;
+        CheckQueue();
         while (_waiting.TryPeek(out var next) && (_ticks > next.LastTick || HasRoomFor(next.SizeBytes)))
         {
             _waiting.Dequeue();
@@ -95,6 +103,13 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         var unsent = _unsent;
         _unsent = [];
         return unsent;
+    }
+
+    private void CheckQueue()
+    {
+        var leader = _forwardedTo.IsNone ? _backedUp : _forwardedTo;
+        _forwardedTo = MemberId.None;
+        _backedUp = !leader.IsNone && peers.MeasureQueue(leader).Bytes > MaxQueuedBytes ? leader : MemberId.None;
     }
 
     private bool HasRoomFor(int size) => _largeBytes == 0 || _largeBytes + size <= LargeRepliesBytes;

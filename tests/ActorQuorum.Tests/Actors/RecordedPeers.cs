@@ -15,6 +15,12 @@ internal sealed class RecordedPeers : IPeers
     /// <summary>Whether sending fails even though the members are connected.</summary>
     public bool IsFull { get; set; }
 
+    public bool IsReceivingSlowly { get; set; }
+
+    public TimeSpan? ReceiptAge { get; set; }
+
+    public PeerQueue Queue { get; set; }
+
     public List<MemberId> Known { get; } = [];
 
     /// <summary>The messages since the last <see cref="Take"/>.</summary>
@@ -44,4 +50,8 @@ internal sealed class RecordedPeers : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, IsUp);
+
+    public PeerQueue MeasureQueue(MemberId member) => Queue;
+
+    public TimeSpan? GetReceiptAge(MemberId member) => ReceiptAge;
 }

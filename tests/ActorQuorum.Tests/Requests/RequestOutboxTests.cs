@@ -26,6 +26,24 @@ public sealed class RequestOutboxTests
         _memory.TakenBytes.ShouldBe(0);
     }
 
+    [Theory]
+    [InlineData(100)]
+    [InlineData(1_400_000)]
+    public void Requests_wait_while_the_connection_to_the_leader_has_a_long_queue(int sizeBytes)
+    {
+        var forward = new Forward(1, RequestKind.Command, new byte[sizeBytes], TimeSpan.FromSeconds(1));
+        _outbox.Send(s_leader, forward).ShouldBeTrue();
+        _peers.Queue = new(Messages: 7, Bytes: 9 << 20);
+        _outbox.Tick();
+        _outbox.Tick();
+        _outbox.Send(s_leader, forward).ShouldBeFalse();
+        _outbox.Send(new MemberId(3), forward).ShouldBeTrue("a new leader has its own connection");
+
+        _peers.Queue = default;
+        _outbox.Tick();
+        _outbox.Send(s_leader, forward).ShouldBeTrue();
+    }
+
     [Fact]
     public void Requests_of_a_full_batch_that_was_not_sent_are_returned()
     {

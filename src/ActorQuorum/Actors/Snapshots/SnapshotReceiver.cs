@@ -90,6 +90,12 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     {
         _watch.Continue(isReceiving: _incoming is not null);
         if (_incoming is not { IsOpen: true, IsComplete: false } incoming || context.Now - incoming.LastHeard <= SenderTimeout) return;
+        if (node.Peers.IsReceivingSlowly)
+        {
+            incoming.LastHeard = context.Now;
+            return;
+        }
+
         _incoming = null;
         disk.Run(incoming.File!.Dispose);
         node.StorageLogger.LogInformation(

@@ -162,6 +162,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         var now = context.Now;
         foreach (var transfer in _transfers.Values.ToArray())
         {
+            ExtendDeadlinesWhileDelivering(transfer, now);
             if (now - transfer.LastHeard > Timeout)
                 Fail(transfer, $"no message for {Timeout.TotalSeconds} s");
             else if (now - transfer.LastProgress > GetProgressTimeout(transfer))
@@ -171,6 +172,16 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
             else if (transfer.AwaitsBase && now >= transfer.NextQuestion && node.Peers.Send(transfer.To, new SnapshotBaseWanted()))
                 transfer.NextQuestion = now + OfferPeriod;
         }
+    }
+
+    /// <summary>On a slow link, an answer is late because the chunk is still on its way. It must not be sent again.</summary>
+    private void ExtendDeadlinesWhileDelivering(OutgoingTransfer transfer, TimeSpan now)
+    {
+        if (now - transfer.LastAdvance <= OfferPeriod || node.Peers.GetReceiptAge(transfer.To) is not { } age) return;
+        var receiptAt = now - age;
+        transfer.LastAdvance = now;
+        if (receiptAt > transfer.LastHeard) transfer.LastHeard = receiptAt;
+        if (receiptAt > transfer.LastProgress) transfer.LastProgress = receiptAt;
     }
 
     /// <summary>

@@ -8,6 +8,8 @@ namespace ActorQuorum.Compatibility.Frames;
 /// <summary>Forwards to the node's peers, and also reports changes of the members to the frame transport.</summary>
 internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
 {
+    public bool IsReceivingSlowly => peers.IsReceivingSlowly;
+
     public bool Send(RaftMessage message) => peers.Send(message);
 
     public bool Send(MemberId to, PeerMessage message) => peers.Send(to, message);
@@ -29,6 +31,8 @@ internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers
     public int? GetSupportedLevel(MemberId member) => peers.GetSupportedLevel(member);
 
     public PeerQueue MeasureQueue(MemberId member) => peers.MeasureQueue(member);
+
+    public TimeSpan? GetReceiptAge(MemberId member) => peers.GetReceiptAge(member);
 
     public PeerTraffic? GetTraffic(MemberId member) => peers.GetTraffic(member);
 }

@@ -21,6 +21,9 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     private int _start;
     private int _end;
 
+    /// <summary>Whether <see cref="TakeComplete"/> has left the beginning of a frame.</summary>
+    public bool IsInsideFrame => _end > _start;
+
     /// <summary>Whether the first frame of a connection has arrived.</summary>
     /// <exception cref="IOException">The received bytes cannot be Akka's handshake.</exception>
     public bool HasFirstFrame()

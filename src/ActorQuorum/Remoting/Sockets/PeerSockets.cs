@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Platform;
@@ -9,10 +8,6 @@ namespace ActorQuorum.Remoting.Sockets;
 internal static class PeerSockets
 {
     private const int Backlog = 128;
-
-    // Linux's values for IPPROTO_TCP and TCP_USER_TIMEOUT.
-    private const int LinuxTcp = 6;
-    private const int LinuxUserTimeout = 18;
 
     /// <exception cref="IOException">The address cannot be used. The message says what to do.</exception>
     public static async Task<Socket> ListenAsync(HostAndPort address, CancellationToken cancellationToken)
@@ -82,7 +77,8 @@ internal static class PeerSockets
     }
 
     /// <summary>
-    /// Disables Nagle's algorithm and enables dead peer detection: keepalive while idle, and the user timeout for unacknowledged data.
+    /// Disables Nagle's algorithm and enables keepalive. Linux's TCP_USER_TIMEOUT stays off, because it also closes a connection
+    /// whose proxy is still passing on a full buffer. Akka's failure detector and the stall timeout notice a dead peer.
     /// </summary>
     public static void Tune(Socket socket, TimeSpan stallTimeout)
     {
@@ -93,17 +89,6 @@ internal static class PeerSockets
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
         socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, seconds);
-        if (OperatingSystem.IsLinux())
-        {
-            Span<byte> milliseconds = stackalloc byte[sizeof(int)];
-            BinaryPrimitives.WriteInt32LittleEndian(milliseconds, (int)Math.Clamp(stallTimeout.TotalMilliseconds, 1, int.MaxValue));
-            if (!BitConverter.IsLittleEndian)
-            {
-                milliseconds.Reverse();
-            }
-
-            socket.SetRawSocketOption(LinuxTcp, LinuxUserTimeout, milliseconds);
-        }
     }
 
     private static string Advice(HostAndPort address, SocketException e) => e.SocketErrorCode switch

@@ -6,7 +6,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <summary>Buffers outgoing frames in pooled slices. A single growing array would need up to three times their size.</summary>
 internal sealed class SendBuffer
 {
-    /// <summary>The maximum size of one write. The receiver must read this many bytes within the stall timeout.</summary>
+    /// <summary>The maximum size of one write.</summary>
     private const int SliceBytes = 128 << 10;
 
     private readonly List<byte[]> _slices = [];

@@ -8,6 +8,8 @@ internal sealed class SendQueues : IExtension
 {
     private volatile IEnumerable<SocketAssociation> _open = [];
 
+    public bool IsSlowFrameArriving => _open.Any(association => association.Progress.IsSlowFrameArriving);
+
     public static SendQueues Get(ActorSystem system) => system.WithExtension<SendQueues, Provider>();
 
     /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
@@ -16,6 +18,8 @@ internal sealed class SendQueues : IExtension
     public PeerQueue Measure(Address peer) => Find(peer)
         .Select(association => association.Queue)
         .Aggregate(default(PeerQueue), (sum, queue) => new(sum.Messages + queue.Messages, sum.Bytes + queue.Bytes));
+
+    public TimeSpan? GetReceiptAge(Address peer) => Find(peer).Min(association => association.Progress.ReceiptAge);
 
     /// <summary>Returns the address that a connected member's name resolved to, or null.</summary>
     public IPAddress? FindResolved(Address peer) =>

@@ -20,6 +20,8 @@ internal sealed class SocketAssociation : AssociationHandle
     // A read can continue on the thread that polls all sockets. A busy connection must give that thread back.
     private const int MaxReadsWithoutWait = 2;
 
+    private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
+
     private readonly Stream _stream;
     private readonly FrameBuffer _received;
     private readonly SocketTransport _transport;
@@ -29,6 +31,8 @@ internal sealed class SocketAssociation : AssociationHandle
 
     private SendBuffer _waiting = new();
     private SendBuffer _sending = new();
+    private bool _hasDelivered;
+    private bool _hasWritten;
     private bool _isFlushScheduled;
     private bool _isSending;
     private bool _isClosing;
@@ -42,6 +46,7 @@ internal sealed class SocketAssociation : AssociationHandle
         _stream = stream;
         _received = received;
         _flush = Flush;
+        Progress = new(TimeProvider.System, transport.Options.StallTimeout);
 
         // The read loop must not run on the thread of the actor that registers the handler.
         ReadHandlerSource = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -49,6 +54,8 @@ internal sealed class SocketAssociation : AssociationHandle
 
     /// <summary>The address that the dialled name resolved to. Null if no name was dialled.</summary>
     public IPAddress? Resolved { get; init; }
+
+    public LinkProgress Progress { get; }
 
     public Task Closed => _closed.Task;
 
@@ -75,8 +82,7 @@ internal sealed class SocketAssociation : AssociationHandle
 
             if (MessageTickets.TryAppend(payload, _waiting, _transport.Options.SendQueueBytes - _waiting.Count))
             {
-                if (_isFlushScheduled) return true;
-                _isFlushScheduled = true;
+                _hasWritten = true;
                 ScheduleFlush();
                 return true;
             }
@@ -124,8 +130,21 @@ internal sealed class SocketAssociation : AssociationHandle
 
     public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);
 
+    private void SendReceipt()
+    {
+        lock (_gate)
+        {
+            // The peer expects Akka's handshake as the first frame.
+            if (!_hasWritten || _isClosing || _isClosed || _waiting.Count > _transport.Options.SendQueueBytes) return;
+            _waiting.AppendFrame(LinkProgress.Receipt.Span);
+            ScheduleFlush();
+        }
+    }
+
     private void ScheduleFlush()
     {
+        if (_isFlushScheduled) return;
+        _isFlushScheduled = true;
         if (EventLoop.Current is { } loop) loop.AfterPass(_flush);
         else ThreadPool.UnsafeQueueUserWorkItem(static flush => flush(), _flush, preferLocal: true);
     }
@@ -156,19 +175,32 @@ internal sealed class SocketAssociation : AssociationHandle
                 {
                     var write = _stream.WriteAsync(_sending.GetSlice(slice));
                     if (write.IsCompletedSuccessfully) write.GetAwaiter().GetResult();
-                    else await write.AsTask().WaitAsync(_transport.Options.StallTimeout).ConfigureAwait(false);
+                    else await WaitWhilePeerReadsAsync(write.AsTask()).ConfigureAwait(false);
                 }
             }
             while (HasMoreToSend());
         }
-        catch (Exception cause) when (cause is TimeoutException || IsStall(cause))
+        catch (TimeoutException)
         {
-            FailAsStalled();
+            Fail("stall", $"it has not read any data for {_transport.Options.StallTimeout.TotalSeconds:0.#} s");
         }
         catch (Exception cause) when (IsDisconnect(cause))
         {
             Close(DisassociateInfo.Unknown);
         }
+    }
+
+    private async Task WaitWhilePeerReadsAsync(Task write)
+    {
+        var silence = TimeSpan.Zero;
+        while (true)
+        {
+            await write.WaitAsync(_transport.Options.StallTimeout - silence).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (write.IsCompleted) break;
+            silence = Progress.ReceiptAge ?? throw new TimeoutException();
+        }
+
+        await write.ConfigureAwait(false);
     }
 
     private bool HasMoreToSend()
@@ -210,10 +242,6 @@ internal sealed class SocketAssociation : AssociationHandle
         {
             Fail("size", cause.Message);
         }
-        catch (IOException cause) when (IsStall(cause))
-        {
-            FailAsStalled();
-        }
         catch (Exception cause) when (cause is TimeoutException || IsDisconnect(cause))
         {
             // The finally block closes the connection.
@@ -230,19 +258,23 @@ internal sealed class SocketAssociation : AssociationHandle
         EventLoop.Lend();
         try
         {
-            while (frames.Length > 0) reader.Notify(new InboundPayload(_transport.Tickets.CopyIncoming(FrameBuffer.Split(ref frames))));
+            // Akka's failure detector sees only complete frames, and its handshake must be the first one.
+            if (frames.IsEmpty && _hasDelivered) reader.Notify(s_heartbeat);
+            var isReceiptDue = Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, _received.IsInsideFrame);
+            if (isReceiptDue) SendReceipt();
+            _hasDelivered |= !frames.IsEmpty;
+            while (frames.Length > 0)
+            {
+                var frame = FrameBuffer.Split(ref frames);
+                if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) Progress.RecordReceipt();
+                reader.Notify(new InboundPayload(_transport.Tickets.CopyIncoming(frame)));
+            }
         }
         finally
         {
             EventLoop.EndLending();
         }
     }
-
-    /// <summary>Linux has the same stall timeout, which may expire first. It then fails either the read or the write.</summary>
-    private bool IsStall(Exception cause) =>
-        Volatile.Read(ref _isSending) && cause.InnerException is SocketException { SocketErrorCode: SocketError.TimedOut };
-
-    private void FailAsStalled() => Fail("stall", $"it has not read any data for {_transport.Options.StallTimeout.TotalSeconds:0.#} s");
 
     private void Fail(string kind, string reason)
     {

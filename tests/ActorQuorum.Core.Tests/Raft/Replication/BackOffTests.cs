@@ -43,6 +43,23 @@ public sealed class BackOffTests
         probes.ShouldBeLessThanOrEqualTo(2, "the leader sends one message at a time while it searches");
     }
 
+    /// <summary>On a slow link, the answers to many old heartbeats arrive before the answer to the probe.</summary>
+    [Fact]
+    public void A_large_probe_is_repeated_without_its_entries()
+    {
+        var node = Candidates.SettledLeader(3);
+        var follower = node.Peer(3);
+        node.Turn(new Unreachable(follower.Id));
+        node.Turn(new Propose(1, new byte[100_000]));
+        follower.Take();
+        for (var i = 0; i < 3; i++) node.Receive(follower.Confirms(1, 0));
+        var probes = follower.Take().OfType<AppendEntries>().ToList();
+        probes.Select(probe => probe.Entries.Length).ShouldBe([1, 0, 0]);
+
+        node.Receive(follower.Acknowledges(1, probes[0].PreviousIndex));
+        follower.Take<AppendEntries>().Entries.ShouldHaveSingleItem("the first probe was lost");
+    }
+
     [Theory]
     [MemberData(nameof(Figure7))]
     public void The_number_of_probes_is_at_most_the_number_of_terms(string follower, long[] terms)

@@ -94,7 +94,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
-    public void Nothing_is_kept_for_a_silent_follower()
+    public void Entries_are_kept_for_a_silent_follower_only_until_its_connection_is_lost()
     {
         var node = LeaderOfSlowFollower();
         Write(node, 200);
@@ -106,7 +106,11 @@ public sealed class CompactionTests
         }
 
         node.TakeSnapshot();
-        node.Core.Log.BaseIndex.ShouldBe(7);
+        node.Core.Log.BaseIndex.ShouldBe(6, "entry 7 may still be crossing a slow link");
+        node.Turn(new Unreachable(CoreCluster.Id(3)));
+        Write(node, 201);
+        node.TakeSnapshot();
+        node.Core.Log.BaseIndex.ShouldBe(8);
     }
 
     [Fact]

@@ -31,6 +31,16 @@ public sealed class SnapshotReceivingTests
     }
 
     [Fact]
+    public void A_transfer_is_not_forgotten_while_its_chunk_is_arriving()
+    {
+        var (offer, bytes) = CreateOfferedSnapshot();
+        _rig.Ask(Second, offer);
+        _rig.Peers.IsReceivingSlowly = true;
+        _rig.Advance(TimeSpan.FromSeconds(40));
+        _rig.Ask(Second, Chunk(offer.Transfer, 0, bytes)).Receipt.ShouldBe(SnapshotReceipt.Arrived);
+    }
+
+    [Fact]
     public void An_invalid_header_length_is_not_reported_as_a_short_file()
     {
         byte[] bytes = [.. "AQSNAP\r\n"u8, .. new byte[2000]];

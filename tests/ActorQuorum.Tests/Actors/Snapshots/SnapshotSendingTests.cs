@@ -77,6 +77,22 @@ public sealed class SnapshotSendingTests
     }
 
     [Fact]
+    public void A_chunk_on_a_slow_link_is_neither_repeated_nor_given_up()
+    {
+        var offer = Begin();
+        Acknowledge(offer, 0);
+        _rig.TakeSent().ShouldHaveSingleItem().Message.ShouldBeOfType<SnapshotChunk>();
+        _rig.Peers.ReceiptAge = TimeSpan.FromSeconds(2);
+        _rig.Advance(TimeSpan.FromSeconds(90));
+        _rig.TakeSent().ShouldBeEmpty();
+        Failures.ShouldBe(0);
+
+        _rig.Peers.ReceiptAge = null;
+        _rig.Advance(TimeSpan.FromSeconds(8.5));
+        Failures.ShouldBe(1, "the last receipt is ten seconds old");
+    }
+
+    [Fact]
     public void A_follower_gets_limited_time_to_read_a_complete_snapshot()
     {
         _rig.Take(9, puts: 20_000);

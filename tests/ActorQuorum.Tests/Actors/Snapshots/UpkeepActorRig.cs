@@ -40,6 +40,8 @@ internal sealed class UpkeepActorRig
 
     public ActorHost Context => _rig.Context;
 
+    public RecordedPeers Peers => _peers;
+
     public RecordingLogger Log { get; } = new();
 
     public SimulatedDisk Disk { get; }
