@@ -8,6 +8,19 @@ $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
 $seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|repeated writes|values healed|masterships)'
 
+# Arguments such as seed=7 are the options of `pressure`. With a number of seeds, the time has no default limit.
+$options = @{}
+foreach ($argument in $args -like '*=*') {
+    $option, $value = $argument -split '=', 2
+    if ($option -notin 'seed', 'seeds', 'minutes', 'aq') { throw "There is no option '$option'. Use seed, seeds, minutes or aq." }
+    $options[$option] = $value
+}
+
+$firstSeed = $options['seed'] ?? 1
+$seedCount = $options['seeds'] ?? [int]::MaxValue
+$minutes = $options['minutes'] ?? ($options['seeds'] ? [int]::MaxValue : 30)
+$pressed = $options['aq'] ?? "$runs/native/aq"
+
 # Each proof is the arguments of dotnet, and a pattern for the figures in its output.
 $proofs = [ordered]@{
     bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
@@ -21,26 +34,30 @@ $proofs = [ordered]@{
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
+    pressure = ($chaos, 'pressure', "$runs/pressure", $firstSeed, $seedCount, $minutes, $pressed), '^(seeds|failed|gets|deletes): .*'
 }
 
-$names = @($args | Where-Object { $_ -ne 'no-build' })
+$names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
 if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -ne 'fresh' }) }
 foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }
 }
 
-if ($args -notcontains 'no-build') {
+if ($names -contains 'pressure' -and -not $IsLinux) { throw 'The proof `pressure` needs Linux, because it mounts a tmpfs for each node.' }
+if ($options['aq'] -and -not (Test-Path $pressed -PathType Leaf)) { throw "There is no program $pressed." }
+
+if ($args -notcontains 'no-build' -and $names -ne 'pressure') {
     dotnet build ActorQuorum.sln
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 
 # Twenty members share the machine, so they are precompiled.
-if ($names -contains 'akka' -or $names -contains 'bank') {
+if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'pressure') {
     dotnet publish tests/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 
-if ($names -contains 'native') {
+if ($names -contains 'native' -or ($names -contains 'pressure' -and -not $options['aq'])) {
     dotnet publish src/ActorQuorum.Cli -c Release --use-current-runtime -p:Standalone=true -p:Native=true -o "$runs/native"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }

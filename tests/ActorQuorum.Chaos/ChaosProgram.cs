@@ -4,10 +4,11 @@ using ActorQuorum.Chaos.Driver;
 using ActorQuorum.Chaos.Faults;
 using ActorQuorum.Chaos.Histories;
 using ActorQuorum.Chaos.Member;
+using ActorQuorum.Chaos.Pressure;
 
 namespace ActorQuorum.Chaos;
 
-/// <summary>Partitions, pauses and kills the processes of Akka clusters, and checks what they did (docs/internals/proof.md).</summary>
+/// <summary>Partitions, pauses, kills and loads real processes, and checks what they did (docs/internals/proof.md).</summary>
 internal static class ChaosProgram
 {
     private const string Usage = """
@@ -16,7 +17,9 @@ internal static class ChaosProgram
           short DIRECTORY SEED                  injects a few faults into one cluster with short timeouts
           report DIRECTORY                      checks the journals of an earlier run again
           bank DIRECTORY SEED FAULTS PROGRAM    injects FAULTS faults into samples/Bank, whose Bank.dll is PROGRAM
-        A run needs Linux, an empty DIRECTORY, and the programs unshare, nsenter and ip.
+          pressure DIRECTORY SEED SEEDS MINUTES PROGRAM
+                                                loads three nodes of the aq in PROGRAM, until SEEDS seeds or MINUTES minutes are over
+        A run needs Linux, an empty DIRECTORY, and the programs unshare, nsenter, ip and mount.
         """;
 
     public static async Task<int> Main(string[] args)
@@ -37,6 +40,11 @@ internal static class ChaosProgram
                 when IsEmpty(directory) && int.TryParse(first, out var seed) && int.TryParse(length, out var count) && File.Exists(program):
                 return await Sandbox.RunAsync(
                     args, () => BankRun.RunAsync(Path.GetFullPath(directory), Path.GetFullPath(program), seed, count));
+            case ["pressure", var directory, var first, var length, var time, var program]
+                when IsEmpty(directory) && ulong.TryParse(first, out var seed) && int.TryParse(length, out var count) && count > 0
+                && int.TryParse(time, out var minutes) && minutes > 0 && File.Exists(program):
+                var proof = new PressureProof(Path.GetFullPath(directory), Path.GetFullPath(program));
+                return await Sandbox.RunAsync(args, () => proof.RunAsync(seed, count, TimeSpan.FromMinutes(minutes)), isCrowded: false);
             case ["report", var directory] when !IsEmpty(directory):
                 return Report(directory);
             default:

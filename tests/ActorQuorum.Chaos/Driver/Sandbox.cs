@@ -4,7 +4,7 @@ namespace ActorQuorum.Chaos.Driver;
 
 /// <summary>
 /// Runs the driver in private user, network and process namespaces. It needs no privileges there, and cannot change the machine's network.
-/// When the driver ends, the kernel removes all its processes and networks.
+/// When the driver ends, the kernel removes all its processes, networks and mounts.
 /// </summary>
 internal static class Sandbox
 {
@@ -13,7 +13,7 @@ internal static class Sandbox
     /// <summary>The command that starts this program.</summary>
     public static string[] Command { get; } = ["dotnet", typeof(Sandbox).Assembly.Location];
 
-    public static async Task<int> RunAsync(string[] args, Func<Task<int>> drive)
+    public static async Task<int> RunAsync(string[] args, Func<Task<int>> drive, bool isCrowded = true)
     {
         if (Environment.GetEnvironmentVariable(InsideVariable) is not null)
         {
@@ -26,18 +26,17 @@ internal static class Sandbox
             "unshare", ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", .. Command, .. args])
         {
             RedirectStandardInput = true,
-
-            // The members inherit these settings. Without recompilation and spinning, twenty of them fit on two cores.
-            Environment =
-            {
-                [InsideVariable] = "1",
-                ["DOTNET_EnableDiagnostics"] = "0",
-                ["DOTNET_EnableWriteXorExecute"] = "0",
-                ["DOTNET_TC_CallCounting"] = "0",
-                ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0",
-                ["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "10",
-            },
+            Environment = { [InsideVariable] = "1", ["DOTNET_EnableDiagnostics"] = "0" },
         };
+        if (isCrowded)
+        {
+            // The members inherit these settings. Without recompilation and spinning, twenty of them fit on two cores.
+            start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
+            start.Environment["DOTNET_TC_CallCounting"] = "0";
+            start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
+            start.Environment["DOTNET_ThreadPool_ForceMinWorkerThreads"] = "10";
+        }
+
         using var driver = Process.Start(start)!;
         await driver.WaitForExitAsync();
         return driver.ExitCode;

@@ -1,0 +1,94 @@
+using System.Diagnostics;
+using ActorQuorum.Client;
+using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Chaos.Pressure;
+
+/// <summary>A modest user of the healthy majority. It holds a lock, and gets and deletes keys over otherwise idle connections.</summary>
+internal sealed class Bystander(DiskFiller filler, Violations violations) : IDisposable
+{
+    private const int Keys = 1024;
+
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(50);
+
+    private readonly NodeConnection[] _nodes = [new(1), new(2)];
+
+    public Latencies Gets { get; } = new();
+
+    public Latencies Deletes { get; } = new();
+
+    /// <summary>Stores the keys to delete. Later, puts may be refused.</summary>
+    public async Task PrepareAsync(CancellationToken stop)
+    {
+        foreach (var numbers in Enumerable.Range(0, Keys).Chunk(128))
+        {
+            var puts = numbers.Select(number => new RequestOp { RequestPut = new() { Key = GetKey(number) } });
+            await _nodes[0].SendAsync(new TxnRequest { Success = { puts } }, stop);
+        }
+    }
+
+    public async Task HoldLockAsync(TaskCompletionSource acquired, CancellationToken stop)
+    {
+        using var client = new QuorumClient(PressureCluster.GetClientAddress(1), PressureCluster.GetClientAddress(2));
+        await using var locks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromSeconds(5) });
+        var held = await locks.AcquireAsync("bystander", stop);
+        acquired.SetResult();
+        using var loss = held.Lost.Register(() => violations.Add("a holder keeps its lock", "the lock with a lease of 5 s was lost"));
+        await Task.Delay(Timeout.Infinite, stop);
+    }
+
+    public Task GetAsync(CancellationToken stop) =>
+        RepeatAsync(key => new RangeRequest { Key = key }, Gets, "gets are answered", isExcused: _ => false, stop);
+
+    public Task DeleteAsync(CancellationToken stop) =>
+        RepeatAsync(key => new DeleteRangeRequest { Key = key }, Deletes, "deletes are answered", filler.HasStarvedNodesSince, stop);
+
+    public void Dispose()
+    {
+        foreach (var node in _nodes) node.Dispose();
+    }
+
+    private static ByteString GetKey(int number) => NodeConnection.Key($"bystander-key/{number % Keys}");
+
+    private async Task RepeatAsync(
+        Func<ByteString, IMessage> createRequest, Latencies latencies, string rule, Func<long, bool> isExcused, CancellationToken stop)
+    {
+        for (var number = 0; ; number++)
+        {
+            await Task.Delay(s_pause, stop);
+            var node = _nodes[number % _nodes.Length];
+            var start = Stopwatch.GetTimestamp();
+            try
+            {
+                await node.SendAsync(createRequest(GetKey(number)), stop);
+                latencies.Add(Stopwatch.GetElapsedTime(start));
+            }
+            catch (RpcException e) when (!stop.IsCancellationRequested)
+            {
+                if (isExcused(start)) continue;
+                violations.Add(rule, $"{node.Name} failed after {Stopwatch.GetElapsedTime(start).TotalSeconds:0.0} s: {e.Status.Detail}");
+            }
+        }
+    }
+}
+
+/// <summary>The durations of answered calls.</summary>
+internal sealed class Latencies
+{
+    private readonly List<TimeSpan> _all = [];
+
+    public void Add(TimeSpan duration) => _all.Add(duration);
+
+    public void Add(Latencies other) => _all.AddRange(other._all);
+
+    public override string ToString()
+    {
+        if (_all.Count == 0) return "none";
+        _all.Sort();
+        var percentile = _all[(int)Math.Ceiling(_all.Count * 0.99) - 1];
+        return $"99 % of {_all.Count} within {percentile.TotalMilliseconds:0} ms and all within {_all[^1].TotalMilliseconds:0} ms";
+    }
+}

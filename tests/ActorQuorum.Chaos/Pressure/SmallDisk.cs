@@ -1,0 +1,41 @@
+using System.Diagnostics;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Chaos.Pressure;
+
+/// <summary>A tmpfs of a fixed size.</summary>
+internal sealed class SmallDisk : IDisposable
+{
+    /// <exception cref="SetupException">The file system cannot be mounted.</exception>
+    public SmallDisk(string root, long sizeBytes)
+    {
+        Root = root;
+        Directory.CreateDirectory(root);
+        Run("mount", "-t", "tmpfs", "-o", $"size={sizeBytes}", "tmpfs", root);
+    }
+
+    public string Root { get; }
+
+    public string DataDirectory => Path.Combine(Root, "data");
+
+    public long FreeBytes => FreeSpace.Measure(Root);
+
+    /// <summary>Runs a program of the operating system.</summary>
+    /// <exception cref="SetupException">The program fails.</exception>
+    public static void Run(string program, params string[] arguments)
+    {
+        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
+        var error = process.StandardError.ReadToEnd();
+        process.WaitForExit();
+        if (process.ExitCode != 0) throw new SetupException($"`{program} {string.Join(' ', arguments)}` failed: {error.Trim()}");
+    }
+
+    /// <summary>Returns the node's files. A file that is deleted meanwhile is left out.</summary>
+    public List<FileInfo> ListFiles() =>
+        [.. new DirectoryInfo(DataDirectory).EnumerateFiles("*", SearchOption.AllDirectories).Where(file => file.Exists)];
+
+    public void Dispose() => Run("umount", Root);
+}
+
+/// <summary>The machine cannot make the run. This says nothing about the nodes.</summary>
+internal sealed class SetupException(string message) : Exception(message);
