@@ -42,7 +42,7 @@ internal sealed class PressureProof(string directory, string program)
         var plan = new PressurePlan(seed);
         var home = Path.Combine(directory, $"seed-{seed}");
         Console.WriteLine($"seed {seed}: {plan}");
-        using var run = new PressureRun(plan, home);
+        using var run = new SeedRun(plan, home);
         await run.RunAsync(program);
         _gets.Add(run.Bystander.Gets);
         _deletes.Add(run.Bystander.Deletes);

@@ -5,7 +5,7 @@ using Grpc.Core;
 namespace ActorQuorum.Chaos.Pressure;
 
 /// <summary>One seed: the writers and the hardships run for a fixed time, and then the user cleans up.</summary>
-internal sealed class PressureRun : IDisposable
+internal sealed class SeedRun : IDisposable
 {
     private readonly PressurePlan _plan;
     private readonly Violations _violations = new();
@@ -16,7 +16,7 @@ internal sealed class PressureRun : IDisposable
     private string _phase = "the start";
     private long _peakDiskBytes;
 
-    public PressureRun(PressurePlan plan, string directory)
+    public SeedRun(PressurePlan plan, string directory)
     {
         _plan = plan;
         Cluster = new(plan, directory);
