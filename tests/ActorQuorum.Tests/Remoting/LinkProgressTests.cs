@@ -1,5 +1,4 @@
 using ActorQuorum.Remoting.Sockets;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Remoting;
 
