@@ -14,6 +14,10 @@ public class ControlTests
     }
 
     [Fact]
+    public void The_shared_build_passes_under_pressure_while_no_bug_is_turned_on() =>
+        new MutatedCluster(new("none") { UnderPressure = true, FirstSeed = 3 }).FindBug(Seeds).ShouldBeNull();
+
+    [Fact]
     public void A_build_of_its_own_passes_without_a_bug()
     {
         var edit = new Edit("src/ActorQuorum.Core/Raft/RaftCore.cs", "namespace ActorQuorum.", "namespace ActorQuorum.");

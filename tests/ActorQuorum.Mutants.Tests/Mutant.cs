@@ -38,6 +38,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>Whether to run the scenario with small disks and the largest permitted store.</summary>
     public bool FillsStore { get; init; }
 
+    /// <summary>Whether to run the load that each seed draws, on small disks. The other options then have no effect.</summary>
+    public bool UnderPressure { get; init; }
+
     /// <summary>Whether members are added and removed during the simulation.</summary>
     public bool Changes { get; init; }
 

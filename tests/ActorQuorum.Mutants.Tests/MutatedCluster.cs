@@ -22,7 +22,13 @@ internal sealed class MutatedCluster
         var testKit = _build.Context.LoadFromAssemblyName(new("ActorQuorum.TestKit"));
         var simulation = mutant.UsesConstantElection ? "ActorQuorum.TestKit.Voting.VotingSimulation" : "ActorQuorum.TestKit.Simulation";
         _optionsType = testKit.GetType(simulation + "Options", throwOnError: true)!;
-        _runType = testKit.GetType(mutant.FillsStore ? "ActorQuorum.TestKit.FullStoreRun" : simulation + "Run", throwOnError: true)!;
+        var run = mutant switch
+        {
+            { FillsStore: true } => "ActorQuorum.TestKit.FullStoreRun",
+            { UnderPressure: true } => "ActorQuorum.TestKit.Pressure.PressureRun",
+            _ => simulation + "Run",
+        };
+        _runType = testKit.GetType(run, throwOnError: true)!;
         _mutant = mutant;
     }
 

@@ -15,6 +15,13 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Snapshots + "SnapshotTaker.cs", "node.Store.Values!.Writer.Flush();", "{ }")),
         Bug("value file deleted while a snapshot refers to it", ["Crash", "InterruptedReclaim"],
             new Edit("src/ActorQuorum/Actors/Values/ValueReclaimer.cs", "!disk.Snapshots.RefersTo(file.Number)", "true")),
+        Bug("value file deleted under a snapshot that is being written", ["ClockDrift"],
+            new Edit("src/ActorQuorum/Actors/Values/ValueReclaimer.cs", "taker.DraftIndex is null && retired", "retired"))
+            with { Options = ["LargeSnapshots"] },
+        Bug("damaged value sent unchecked", ["DamageValues"],
+            new Edit(
+                "src/ActorQuorum/Durability/Snapshots/ExpandedSnapshot.cs", "values.Read(location, crc, buffer.AsSpan(0, length));",
+                "values.Files.Read(location, crc, buffer.AsSpan(0, length));")),
         Bug("checksum of a value not verified", ["DamageValues"],
             new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& (crc is null || Crc32C.Append(0, into) == crc) ?", "?")),
         Bug("old versions skipped when space is reclaimed", ["Crash"],
