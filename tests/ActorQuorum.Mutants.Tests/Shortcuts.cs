@@ -81,6 +81,7 @@ internal static class Shortcuts
         ["truncation into a deleted segment rejected"] = 6,
         ["unneeded snapshot installed"] = 3,
         ["validity counted from the response"] = 5,
+        ["value file deleted under a snapshot that is being written"] = 1,
         ["value file deleted while a snapshot refers to it"] = 3,
         ["value file retired although it was open at the capture"] = 11,
         ["values not flushed before their snapshot"] = 3,

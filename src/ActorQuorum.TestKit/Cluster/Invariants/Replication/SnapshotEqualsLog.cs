@@ -116,9 +116,10 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private string[] ReadDamaged(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
     {
         if (snapshot.References!.Keys is not null) return [];
+        using var expanded = new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values);
         try
         {
-            return [ReadDigest(node, new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values), values: null)];
+            return [ReadDigest(node, expanded, values: null)];
         }
         catch (ValueUnavailableException)
         {
