@@ -16,6 +16,9 @@ public sealed class PressureRunTests
     public void A_backlog_of_upkeep_costs_no_holder_its_lock() => Run(150, LoadKind.Overwrite, Hardship.SlowUpkeepDisk);
 
     [Fact]
+    public void Slow_merges_cost_no_holder_its_lock() => Run(168, LoadKind.Churn, Hardship.SlowMerges);
+
+    [Fact]
     public void Overwritten_long_keys_count_as_much_as_their_files_take() => Run(52, LoadKind.Overwrite);
 
     [Fact]
