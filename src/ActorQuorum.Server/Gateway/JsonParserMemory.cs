@@ -1,3 +1,5 @@
+using System.Buffers;
+
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>Estimates the memory that protobuf's JSON parser holds while it runs, apart from the message that it builds.</summary>
@@ -11,6 +13,8 @@ internal static class JsonParserMemory
 
     /// <summary>Open lists and objects are on a stack that doubles. An unknown field can nest them without a limit.</summary>
     private const int BytesPerLevel = 12;
+
+    private static readonly SearchValues<byte> s_separators = SearchValues.Create("\"[]{},: \t\r\n"u8);
 
     public static long Estimate(ReadOnlySpan<byte> json)
     {
@@ -40,7 +44,7 @@ internal static class JsonParserMemory
     /// <summary>Measures a number or a literal. Any other character is a token of its own.</summary>
     private static int MeasureOther(ReadOnlySpan<byte> text)
     {
-        var length = text.IndexOfAny("\"[]{},: \t\r\n"u8);
+        var length = text.IndexOfAny(s_separators);
         return length < 0 ? text.Length : Math.Max(1, length);
     }
 }
