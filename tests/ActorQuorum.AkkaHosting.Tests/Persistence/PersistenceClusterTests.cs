@@ -34,7 +34,7 @@ public sealed class PersistenceClusterTests
 
         await plugins.WriteAsync("a", 3, new byte[900_000]);
 
-        (await plugins.FailToWriteAsync("a", 4, "e4")).Message.ShouldContain("less than 70 % of storage.quota");
+        (await plugins.FailToWriteAsync("a", 4, "e4")).Message.ShouldContain("of live data, and storage.quota of n1 above");
         (await plugins.AskSnapshotsAsync<SaveSnapshotFailure>(new SaveSnapshot(new("a", 3, DateTime.UtcNow), "s")))
             .Cause.Message.ShouldContain("The store is full");
         await using (var locks = new QuorumLocks(client.Store))
