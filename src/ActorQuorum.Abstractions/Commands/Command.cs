@@ -81,6 +81,9 @@ internal enum CommandKind : byte
     /// <summary>A command: the first events of one record.</summary>
     TrimEvents = 25,
 
+    /// <summary>A command proposed by the leader: etcd's CompactionRequest with the compacted revision, to compact one more.</summary>
+    CompactPast = 26,
+
     /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
     HashKV = 30,
 }

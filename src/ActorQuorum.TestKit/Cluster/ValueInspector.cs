@@ -5,6 +5,8 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.TestKit.Cluster;
 
@@ -74,7 +76,7 @@ internal sealed class ValueInspector(SimulatedNode node)
         // A compacted value that is kept for a slow watch cannot be healed, so its file stays.
         var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
         var runs = node.Actors!.View.State.View.Index.Older;
-        if (runs.All.Length > IndexPace.MaxRuns) return $"{node.Name} has {runs.All.Length} index files";
+        if (runs.All.Length > MergePlanner.MaxLayers) return $"{node.Name} has {runs.All.Length} layers in its index";
         kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
         var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Keys.Sizes.DiskBytes;

@@ -74,6 +74,12 @@ internal sealed record InstallState(IStateRestore Restore, SnapshotMetadata Meta
 /// <summary>Writes the pending batch and closes the log cleanly.</summary>
 internal sealed record StopStorage(Action Stopped);
 
+/// <summary>Asks for a snapshot without the usual pause, so that replaced index files can be deleted.</summary>
+internal sealed record FilesReplaced
+{
+    public static FilesReplaced Instance { get; } = new();
+}
+
 /// <summary>Asks for a snapshot with the new locations of moved values, after the usual pause between snapshots.</summary>
 internal sealed record ValuesMoved
 {

@@ -7,6 +7,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.DataDirectories;

@@ -38,6 +38,9 @@ internal static class FeatureLevel
     /// <summary>A txn can have more than 128 operations.</summary>
     public const int WideTxns = Appends;
 
+    /// <summary>The first level at which a snapshot can list parts of index files and removals, and members repair ranges.</summary>
+    public const int BoundedSteps = 9;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 9;
 

@@ -32,6 +32,9 @@ internal sealed class ActorTally
     /// <summary>The number of keep-alives that this node answered as the leader.</summary>
     public long KeepAlives { get; set; }
 
+    /// <summary>The number of writes that this node delayed or refused as the leader, because upkeep was behind.</summary>
+    public long SlowedWrites { get; set; }
+
     /// <summary>The number of leases that this node expired as the leader.</summary>
     public long LeasesExpired { get; set; }
 

@@ -21,6 +21,12 @@ internal enum ProblemKind
     /// <summary>An index file cannot be read.</summary>
     DamagedIndex = 6,
 
+    /// <summary>The disk has no room for a snapshot or a merge.</summary>
+    UpkeepBlocked = 7,
+
+    /// <summary>Merging or writing the index is behind, so writers are slowed.</summary>
+    IndexBacklog = 8,
+
     /// <summary>The node replays its log, or catches up for the first time since its start.</summary>
     Starting = 20,
 
@@ -108,6 +114,7 @@ internal sealed class ProblemBoard(MemberId self = default)
     private MemberProblem ToPublic(NodeProblem problem) => new(self, problem.Kind.ToName(), problem.Description, problem.Remedy)
     {
         IsWarning = problem.Kind
-            is not (ProblemKind.LostValues or ProblemKind.DamagedIndex or ProblemKind.CannotCatchUp or ProblemKind.Starting),
+            is not (ProblemKind.LostValues or ProblemKind.DamagedIndex or ProblemKind.CannotCatchUp or ProblemKind.Starting
+            or ProblemKind.UpkeepBlocked),
     };
 }

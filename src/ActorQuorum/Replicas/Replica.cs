@@ -60,6 +60,10 @@ internal sealed class Replica(
     /// <summary>Whether the published state needs an index file that cannot be read.</summary>
     public bool IsIndexDamaged => View.State.View.Index.Older.Damaged is not null;
 
+    /// <summary>The most memory for changes that wait behind a tree that is being written. The simulator has no limit.</summary>
+    public long MaxTreeBytes =>
+        Math.Max(3 * (store.Values?.Options.IndexMemoryBytes ?? 0), Memory.Account?.TotalBytes / 8 ?? long.MaxValue);
+
     /// <summary>Null if there is no disk.</summary>
     public DiskGauge? Disk
     {

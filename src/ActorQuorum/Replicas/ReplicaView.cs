@@ -96,6 +96,15 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>The size of the value files, as the UpkeepActor last saw it.</summary>
     public long ValueFilesBytes { get; set; }
 
+    /// <summary>The compacted revision if it has deleted many keys, as the UpkeepActor last saw it. Otherwise zero.</summary>
+    public long CompactedLargeDelete { get; set; }
+
+    /// <summary>Whether the index is damaged, and only a whole snapshot can repair it.</summary>
+    public bool NeedsWholeIndex { get; set; }
+
+    /// <summary>How far the upkeep of the index is behind. Each unit halves the rate of writes.</summary>
+    public double IndexBacklog { get; set; }
+
     public NodeStatus Status
     {
         get

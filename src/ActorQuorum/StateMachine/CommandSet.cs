@@ -36,6 +36,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.DeleteEvents] = FeatureLevel.Appends,
         [CommandKind.CompactJournals] = FeatureLevel.Appends,
         [CommandKind.TrimEvents] = FeatureLevel.TrimmedRecords,
+        [CommandKind.CompactPast] = FeatureLevel.BoundedSteps,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

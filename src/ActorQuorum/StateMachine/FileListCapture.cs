@@ -1,6 +1,9 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine;
 
@@ -16,7 +19,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     private readonly long _holdCount = store?.Files.HoldCount ?? 0;
     private readonly List<ValueFile> _complete = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
     private RunSet _runs = index.Older;
-    private RunMerge? _merge;
+    private MergeStep? _step;
 
     public bool AllowsReferences => true;
 
@@ -24,14 +27,10 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
 
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
-        if (_runs.All.LastOrDefault(run => run is MemoryRun) is { } tree)
+        var unlisted = _runs.All.LastOrDefault(layer => layer is MemoryRun || (layer is Removal && head.Level < FeatureLevel.BoundedSteps));
+        if (unlisted is not null)
         {
-            _merge ??= new(store!, new([tree]), index.Horizon);
-            IndexBytes += _merge.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
-            if (_merge.Result is not { } file) return true;
-            _pins.Add(new RunSet([file]).Pin());
-            changes.Add(_merge);
-            (_runs, _merge) = (_runs.Replace(_merge.Inputs, file), null);
+            WriteToFiles(unlisted, budgetBytes);
             return true;
         }
 
@@ -53,7 +52,18 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
 
     public void Dispose()
     {
-        _merge?.Dispose();
+        _step?.Dispose();
         foreach (var pin in _pins) pin?.Dispose();
+    }
+
+    private void WriteToFiles(ILayer layer, long budgetBytes)
+    {
+        _step ??= new(store!, _runs, new(_runs.All.IndexOf(layer), Count: 1), index.Horizon);
+        IndexBytes += _step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
+        if (_step.Outputs is not { } outputs) return;
+        _pins.Add(new RunSet(outputs).Pin());
+        _runs = _runs.Replace(_step.Inputs, outputs);
+        changes.Add(_step);
+        _step = null;
     }
 }

@@ -9,13 +9,11 @@ namespace ActorQuorum.StateMachine;
 /// A write that runs on another thread, because it is expensive or must read the disk, and so could delay heartbeats. It edits a fork of
 /// the index, which the store adopts afterwards.
 /// </summary>
-/// <param name="origin">The store's index.</param>
-/// <param name="spill">Takes the changes that do not fit into memory. Null if the index has no files.</param>
-/// <param name="changes">Releases the files of those changes after the command.</param>
+/// <param name="index">The fork.</param>
 /// <param name="write">The write.</param>
-internal sealed class ForkedWrite(KeyIndex origin, RunStack? spill, IndexChanges changes, Func<PreparedWrite, KeyIndex, WriteOutcome> write)
+internal sealed class ForkedWrite(KeyIndex index, Func<PreparedWrite, KeyIndex, WriteOutcome> write)
 {
-    public KeyIndex Index { get; } = origin.Fork(spill);
+    public KeyIndex Index => index;
 
     /// <summary>If set, the work is only a check, and this continues a command that has passed it.</summary>
     public Func<CommandResult?>? Then { get; init; }
@@ -27,7 +25,7 @@ internal sealed class ForkedWrite(KeyIndex origin, RunStack? spill, IndexChanges
     public WriteOutcome? Outcome { get; private set; }
 
     /// <summary>Why the write has no outcome although it has run.</summary>
-    public IOException? Failure { get; private set; }
+    public ValueUnavailableException? Failure { get; private set; }
 
     public void Run()
     {
@@ -37,11 +35,9 @@ internal sealed class ForkedWrite(KeyIndex origin, RunStack? spill, IndexChanges
             Index.CompleteFork();
             Outcome = outcome;
         }
-        catch (IOException failure) when (failure is ValueUnavailableException or DiskFullException)
+        catch (ValueUnavailableException failure)
         {
             Failure = failure;
         }
-
-        if (spill is { HasFiles: true }) changes.Add(static _ => { }, spill.Release);
     }
 }

@@ -15,6 +15,7 @@ internal sealed partial class KeyValueStore
 
     // With index files, a larger delete runs on the worker thread.
     private const int MaxDirectDeletes = 16;
+    private const int MaxDirectKeyBytes = 4 << 10;
 
     private LongWrite? _longWrite;
 
@@ -67,20 +68,32 @@ internal sealed partial class KeyValueStore
     private CommandResult? DeleteLeases(List<Lease> leases)
     {
         var count = leases.Sum(lease => lease.KeyCount);
-        var keys = ListKeys(_index);
-        if (_index.HasFiles) keys = count > MaxDirectDeletes ? null : DiskReads.TryWithout(keys, Enumerable.ToList);
-        return keys is not null ? Delete(keys, count, default, Remove(_index)) : Fork((prepared, fork) =>
+        var keys = count == 0 ? [] : ListKeys(_index, leases);
+        if (_index.HasFiles)
+            keys = count > MaxDirectDeletes ? null : DiskReads.TryWithout(keys, all => AreShort(all, count) ? all.ToList() : null!);
+        if (keys is not null) return Delete(keys, count, default, Remove(_index.Leases, leases));
+        return Fork((prepared, fork) =>
         {
-            (var all, fork.Leases) = (ListKeys(fork), Remove(fork));
-            foreach (var key in all) fork.Delete(key, prepared.Revision + 1);
+            foreach (var lease in leases.Where(lease => !fork.TryRemove(lease, prepared.Revision + 1)))
+                foreach (var key in ListKeys(fork, [lease]))
+                    fork.Delete(key, prepared.Revision + 1);
+            fork.Leases = Remove(fork.Leases, leases);
             return new(null, HasChanged: true);
         });
-
-        IEnumerable<KeyVersion> ListKeys(KeyIndex index) =>
-            count > 0 && index.Freeze() is var root ? leases.SelectMany(lease => root.GetLeaseKeys(lease)) : [];
-
-        LeaseTable Remove(KeyIndex index) => leases.Aggregate(index.Leases, static (table, lease) => table.Without(lease.Id));
     }
+
+    private static IEnumerable<KeyVersion> ListKeys(KeyIndex index, List<Lease> leases)
+    {
+        var root = index.Freeze();
+        return leases.SelectMany(lease => root.GetLeaseKeys(lease));
+    }
+
+    private static LeaseTable Remove(LeaseTable table, List<Lease> leases) =>
+        leases.Aggregate(table, (rest, lease) => rest.Without(lease.Id));
+
+    /// <summary>A few very long keys are a large delete too.</summary>
+    private static bool AreShort(IEnumerable<KeyVersion> keys, int count) =>
+        count <= 1 || keys.All(version => version.Key.Length <= MaxDirectKeyBytes);
 
     private sealed record LongWrite(IEnumerator<KeyVersion> KeysToDelete, EncodedAnswer Answer);
 }

@@ -1,5 +1,6 @@
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 
 namespace ActorQuorum.StateMachine;
 
@@ -15,8 +16,13 @@ internal sealed partial class KeyValueStore
     public IndexChanges IndexChanges { get; } = new();
 
     /// <summary>The memory of the recent changes, relative to its limit. Zero if they cannot move to files.</summary>
-    public double IndexFullness =>
-        Values is null || _level < FeatureLevel.IndexFiles ? 0 : (double)_index.TreeBytes.Keys / Values.Options.IndexMemoryBytes;
+    /// <remarks>The versions of a long key share it in memory, but not in a file. So their size there counts too.</remarks>
+    public double IndexFullness => Values is null || _level < FeatureLevel.IndexFiles
+        ? 0
+        : (double)Math.Max(_index.TreeBytes.Keys, _index.History.WrittenBytes / 2) / Values.Options.IndexMemoryBytes;
+
+    /// <inheritdoc cref="KeyIndex.DeferredBytes"/>
+    public long DeferredTreeBytes => _index.DeferredBytes;
 
     /// <summary>Whether the next snapshot is a list of files.</summary>
     public bool WantsIndexFiles => _index.HasFiles || IndexFullness * SmallIndexDivisor >= 1;
@@ -52,17 +58,20 @@ internal sealed partial class KeyValueStore
     {
         var needed = IsNearQuota || Watches.Count == 0
             ? _revision
-            : Math.Max(Watches.FindReadByAll(), EstimateOldestWithin(Watches.RetainedBytes));
+            : Math.Max(Watches.FindReadByAll(), EstimateOldestWithin(GetShareOfHistory(Watches.RetainedBytes)));
         _index.History.CompactTo(Math.Min(_compacted.Value, needed));
-        (_hasVersionsToDrop, _view) = (_index.History.Oldest < _compacted.Value, null);
+        _hasVersionsToDrop = _index.History.Oldest < _compacted.Value;
+        _view = null;
     }
 
-    /// <summary>Returns the revision after which the history has about this size. It assumes equal revisions, and reads no file.</summary>
-    private long EstimateOldestWithin(long sizeBytes)
+    private double GetShareOfHistory(long sizeBytes) => (double)sizeBytes / Math.Max(1, _index.Sizes.History.Sum);
+
+    /// <summary>Returns the revision after which this share of the history lies. It assumes equal revisions, and reads no file.</summary>
+    private long EstimateOldestWithin(double share)
     {
-        var (first, historyBytes) = (Math.Max(0, _index.MeasuredAt), _index.Sizes.History.Sum);
-        if (historyBytes <= sizeBytes) return first;
+        var first = Math.Max(0, _index.MeasuredAt);
+        if (share >= 1) return first;
         var revisions = _revision - first - Gaps.Since(first).All.Sum(gap => gap.After - 1 - Math.Max(first, gap.Before));
-        return Gaps.Subtract(_revision, (long)((double)sizeBytes / historyBytes * revisions));
+        return Gaps.Subtract(_revision, (long)(share * revisions));
     }
 }

@@ -20,7 +20,8 @@ internal sealed partial class KeyValueStore
             return Refusal.UnknownCommand.At(0);
 
         // A program must not propose these commands. Only the node itself adds them to the log.
-        if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals)
+        if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
+            or CommandKind.CompactPast)
             return Refusal.UnknownCommand.At(0);
         if (kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);

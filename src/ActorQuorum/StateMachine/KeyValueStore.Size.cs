@@ -11,8 +11,6 @@ internal sealed partial class KeyValueStore
 {
     public const int LeaseBytes = 250;
 
-    private const long MinDiskGainBytes = 16 << 20;
-
     /// <summary>The memory limit of the state. Once the state exceeds 75% of a limit, old versions are compacted to make room.</summary>
     public long QuotaBytes { get; set; } = long.MaxValue;
 
@@ -43,32 +41,50 @@ internal sealed partial class KeyValueStore
     private Quota MemoryQuota =>
         CountsAllKeys ? new(QuotaBytes, SizeBytes, _index.Sizes.TotalBytes, _index.Sizes.LatestBytes) : new(QuotaBytes, 0, 0, 0);
 
-    /// <summary>A disk that fills up acts like a quota, unless a compaction could free very little of it.</summary>
+    /// <summary>A full disk is no reason to give up less history than this: 16 MiB by default.</summary>
+    private long MinDiskGainBytes => Values?.Options.FileBytes / 4 ?? long.MaxValue;
+
+    /// <summary>While the keys are in memory, a disk that fills up acts like a lower quota.</summary>
     private Quota DiskQuota
     {
         get
         {
-            var (sizes, sizeBytes) = (_index.Sizes, SizeBytes + UncountedBytes + _index.Sizes.DiskBytes);
-            var room = (_index.HasFiles ? sizes.History.Sum : sizes.History.Values) >= MinDiskGainBytes ? DiskRoomBytes : null;
+            var sizes = _index.Sizes;
+            var sizeBytes = SizeBytes + UncountedBytes + sizes.DiskBytes;
+            var room = !_index.HasFiles && sizes.History.Values >= MinDiskGainBytes ? DiskRoomBytes : null;
             var limit = room < DiskQuotaBytes - sizeBytes ? sizeBytes + room.Value : DiskQuotaBytes;
             if (_level < FeatureLevel.ValueFiles) limit = Math.Min(limit, FormerQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
         }
     }
 
-    private bool IsNearQuota => MemoryQuota.IsNear || DiskQuota.IsNear;
+    /// <summary>The disk as a quota for a store with index files, by their real size. Null if it is no reason to compact.</summary>
+    private Quota? FileQuota
+    {
+        get
+        {
+            if (!_index.HasFiles || DiskRoomBytes is not { } roomBytes) return null;
+            var index = _index.Current;
+            var sizeBytes = index.StoredKeyBytes + index.Sizes.DiskBytes;
+            if (roomBytes > sizeBytes) return null;
+            var use = IndexUse.Of(index);
+            var historyBytes = Math.Max(use.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
+            var keptBytes = sizeBytes - use.GarbageBytes;
+            return historyBytes < MinDiskGainBytes ? null : new(sizeBytes + roomBytes, keptBytes, keptBytes, keptBytes - historyBytes);
+        }
+    }
+
+    private bool IsNearQuota => MemoryQuota.IsNear || DiskQuota.IsNear || FileQuota is { IsNear: true };
 
     public long FindQuotaCompaction()
     {
         // Do not start another compaction while the previous one is still freeing memory.
         if (IsFreeing) return 0;
-
-        // The history's sizes include the values on the disk, so scale what the memory quota allows by their share of the old versions.
-        var sizes = _index.Sizes;
-        var scale = 1 + ((double)(sizes.DiskBytes - sizes.LatestDiskBytes) / Math.Max(1, sizes.TotalBytes - sizes.LatestBytes));
-        var (forMemory, forDisk) = ((long?)(MemoryQuota.FindHistoryToKeep() * scale), DiskQuota.FindHistoryToKeep());
-        if ((forDisk < forMemory ? forDisk : forMemory ?? forDisk) is not { } keptBytes) return 0;
-        var revision = _index.HasFiles ? EstimateOldestWithin(keptBytes) : _index.History.FindOldestWithin(keptBytes);
+        var share = Math.Min(Math.Min(MemoryQuota.ShareToKeep, DiskQuota.ShareToKeep), FileQuota?.ShareToKeep ?? 1);
+        if (share >= 1) return 0;
+        var revision = _index.HasFiles
+            ? EstimateOldestWithin(share)
+            : _index.History.FindOldestWithin((long)(share * _index.Sizes.History.Sum));
         return revision > _compacted.Value ? revision : 0;
     }
 

@@ -21,7 +21,7 @@ internal sealed partial class KeyValueStore
     /// <summary>The damaged value that the current command needs, or null. <see cref="Continue"/> tries the command again.</summary>
     public StoredValue? BlockingValue { get; private set; }
 
-    /// <summary>Why the current command waits for an index file: it is damaged, or the disk is full. Otherwise null.</summary>
+    /// <summary>The damage in an index file that the current command waits for, or null.</summary>
     public IOException? IndexFailure { get; private set; }
 
     private PreparedWrite Prepared => new(_revision, _compacted.Horizon, Gaps, _answerLimitBytes, _answerMemory);
@@ -69,6 +69,8 @@ internal sealed partial class KeyValueStore
         if (_index.HasFiles ? count > MaxDirectDeletes : fields.WantsPrevious && count > DeletesPerStep)
             return Fork(CommandKind.DeleteRange, request);
 
+        if (_index.HasFiles && !AreShort(KeyValueEdits.FindKeys(_index, fields.Interval), count))
+            return Fork(CommandKind.DeleteRange, request);
         return KeyValueAnswer.DeleteRange(_index, fields, count, _answerLimitBytes, _answerMemory) is { } answer
             ? Delete(KeyValueEdits.FindKeys(_index, fields.Interval), count, answer, _index.Leases)
             : Refusal.AnswerTooLarge.At(_revision);
@@ -90,10 +92,7 @@ internal sealed partial class KeyValueStore
     private CommandResult? Fork(Func<PreparedWrite, KeyIndex, WriteOutcome> write, Func<CommandResult?>? then = null)
     {
         _view = View;
-        _forked = new(_index, _index.HasFiles && Values is not null ? new(Values) : null, IndexChanges, write)
-        {
-            Prepared = Prepared, Then = then,
-        };
+        _forked = new(_index.Fork(_index.HasFiles ? Values?.Options : null), write) { Prepared = Prepared, Then = then };
         return null;
     }
 
@@ -124,7 +123,7 @@ internal sealed partial class KeyValueStore
         if (outcome.Refusal is null && forked.Then is { } then) return then();
         if (!outcome.HasChanged) return Complete(outcome);
         _index.Adopt(forked.Index);
-        if (_index.HasFiles) ShowWatches();
+        ShowWatches();
         return WriteInSteps(keysToDelete: [], outcome.Answer);
     }
 

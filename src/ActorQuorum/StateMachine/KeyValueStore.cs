@@ -7,6 +7,7 @@ using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Watches;
@@ -136,6 +137,7 @@ internal sealed partial class KeyValueStore
     /// <summary>Call this method once the state is published. It wakes watches, and hands the new values over for writing.</summary>
     public void Announce()
     {
+        Watches.Published = View.Keys;
         Watches.Announce();
         IndexChanges.OnPublished();
 
@@ -247,6 +249,7 @@ internal sealed partial class KeyValueStore
             _ when IsWrite(kind) => Write(index, kind, request),
             CommandKind.Compact => Compact(request),
             CommandKind.CompactJournals => CompactJournals(request),
+            CommandKind.CompactPast => CompactPast(request),
             CommandKind.LeaseGrant => Grant(request),
             CommandKind.LeaseRevoke => Revoke(request),
             CommandKind.LeasesExpired => Expire(request),
@@ -304,6 +307,21 @@ internal sealed partial class KeyValueStore
 
         CompactTo(Gaps.RoundUp(fields.Revision));
         return Answer(ReadOnlyMemory<byte>.Empty);
+    }
+
+    /// <summary>Compacts the events of one revision too. If that is the newest revision, an empty one follows it.</summary>
+    private CommandResult CompactPast(ReadOnlyMemory<byte> request)
+    {
+        if (CompactionFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
+        if (fields.Revision != _compacted.Value) return Refusal.Compacted.At(_revision);
+        if (_revision == fields.Revision)
+        {
+            _revision++;
+            _index.History.AddEmptyRevision();
+        }
+
+        CompactTo(Gaps.RoundUp(fields.Revision + 1));
+        return Answer(default);
     }
 
     private CommandResult CompactJournals(ReadOnlyMemory<byte> request)

@@ -20,6 +20,8 @@ namespace ActorQuorum.StateMachine;
 internal sealed class KeyValueView(
     KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
 {
+    private const int MaxUncountedCursorBytes = 1 << 20;
+
     public Horizon Horizon { get; } = compacted.Horizon;
 
     public long Compacted => Horizon.All;
@@ -54,6 +56,30 @@ internal sealed class KeyValueView(
     public CommandResult Query(ReadOnlyMemory<byte> query, Action<long>? onHashed = null)
     {
         using var files = DiskReads.AreForbidden ? null : Index.Older.Pin();
+
+        // A scan holds a block of each run, and the blocks of very long keys are large.
+        var cursorBytes = Math.Min(Index.Older.CursorBytes, memory.MaxBytes / 2);
+        if (cursorBytes <= MaxUncountedCursorBytes || !Scans(query)) return Execute(query, onHashed);
+        if (!memory.TryTake(cursorBytes)) return Refusal.NoMemoryFor(cursorBytes, memory.MaxBytes).At(Revision);
+        try
+        {
+            return Execute(query, onHashed);
+        }
+        finally
+        {
+            memory.Return(cursorBytes);
+        }
+    }
+
+    private static bool Scans(ReadOnlyMemory<byte> query) => Command.TryDecode(query, out var kind, out var request, out _) && kind switch
+    {
+        CommandKind.Range => RangeFields.Read(request, out var range) is null && !range.Interval.IsSingle && !range.CountOnly,
+        CommandKind.Txn or CommandKind.HashKV or CommandKind.LeaseKeys => true,
+        _ => false,
+    };
+
+    private CommandResult Execute(ReadOnlyMemory<byte> query, Action<long>? onHashed)
+    {
         if (!Command.TryDecode(query, out var kind, out var request, out var caller))
         {
             return Refusal.UnknownCommand.At(Revision);

@@ -1,3 +1,5 @@
+using ActorQuorum.Platform;
+
 namespace ActorQuorum.StateMachine;
 
 /// <summary>The state machine after an applied entry. The value is immutable, so any thread can read it.</summary>
@@ -27,8 +29,18 @@ internal sealed record PublishedState(
     /// <summary>The size of the whole store: its keys and its values on the disk, including old versions.</summary>
     public long StoreBytes => SizeBytes + UncountedBytes + View.Keys.Sizes.DiskBytes;
 
-    /// <summary>The disk space that the store needs. The index counts twice, because it is rewritten next to its old files.</summary>
-    public long FootprintBytes => StoreBytes + SizeBytes + UncountedBytes;
+    /// <summary>The disk space that the store needs: its values, its index, and the room to rewrite a part of the index.</summary>
+    public long FootprintBytes
+    {
+        get
+        {
+            // Without bounded steps, all keys are rewritten next to their old copy.
+            var index = View.Index;
+            if (!index.HasFiles || View.Level < FeatureLevel.BoundedSteps) return StoreBytes + SizeBytes + UncountedBytes;
+            var otherBytes = SizeBytes + UncountedBytes - index.Sizes.TotalBytes;
+            return index.Sizes.DiskBytes + index.StoredKeyBytes + index.Older.StepBytes + (2 * otherBytes);
+        }
+    }
 
     /// <summary>
     /// The memory of the keys that the newest revision has deleted, if all else is compacted. Only a later revision can free it, so it must

@@ -36,10 +36,15 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
     /// <summary>Precedes the <see cref="JournalHistory"/> and any of the formats above.</summary>
     public const byte FormatWithJournals = 10;
 
+    /// <summary>Replaces <see cref="FormatWithFileList"/> from feature level 9. Its list has layers instead of whole files.</summary>
+    public const byte FormatWithLayers = 11;
+
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
-    public const byte NewestFormat = FormatWithJournals;
+    public const byte NewestFormat = FormatWithLayers;
 
     public bool HasFileList { get; init; }
+
+    public bool HasLayers => HasFileList && Level >= FeatureLevel.BoundedSteps;
 
     public JournalHistory Journals { get; init; }
 
@@ -57,8 +62,8 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
         if (first == FormatWithJournals)
             (journals, first) = (new(source.ReadNumber(), source.ReadNumber(), source.ReadNumber()), source.ReadByte());
         long? since = first == FormatOfTransfer ? source.ReadNumber() : null;
-        var format = first is FormatWithFileList or FormatOfTransfer ? source.ReadByte() : first;
-        if (format is 0 or FormatWithFileList or FormatOfTransfer or FormatWithJournals)
+        var format = first is FormatWithFileList or FormatOfTransfer or FormatWithLayers ? source.ReadByte() : first;
+        if (format is 0 or FormatWithFileList or FormatOfTransfer or FormatWithJournals or FormatWithLayers)
             throw source.Damaged($"the state has format {format}, which does not exist" + (first == 0 ? "" : $" within format {first}"));
         if (format > NewestFormat)
             throw source.Newer($"the state has format {format}, but this release only reads formats 1 to {NewestFormat}");
@@ -70,7 +75,8 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
         if ((level == FeatureLevel.Initial && first >= FormatWithGaps)
             || (level < FeatureLevel.LeaseTimes && first >= FormatWithLeaseTimes)
             || (level < FeatureLevel.WriteSessions && first >= FormatWithWrites)
-            || (level < FeatureLevel.IndexFiles && first >= FormatWithFileList))
+            || (level < FeatureLevel.IndexFiles && first >= FormatWithFileList)
+            || first == (level < FeatureLevel.BoundedSteps ? FormatWithLayers : FormatWithFileList))
             throw source.Damaged($"the state has format {first}, which feature level {level} does not have");
 
         var (revision, compacted, live) = (source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
@@ -80,7 +86,7 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
             throw source.Damaged($"the history of its journals does not fit revision {revision} at feature level {level}");
         return new(format, (int)level, revision, compacted, live)
         {
-            HasFileList = first == FormatWithFileList,
+            HasFileList = first is FormatWithFileList or FormatWithLayers,
             Since = since,
             Journals = journals,
             Gaps = format >= FormatWithGaps ? RevisionGaps.ReadFrom(source, revision, compacted) : RevisionGaps.None,
@@ -97,7 +103,7 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
             sink.WriteNumber(Journals.LastDelete);
         }
 
-        if (HasFileList) sink.Write([FormatWithFileList]);
+        if (HasFileList) sink.Write([HasLayers ? FormatWithLayers : FormatWithFileList]);
         if (Since is { } since)
         {
             sink.Write([FormatOfTransfer]);

@@ -19,7 +19,7 @@ public sealed class IndexCostTests
     private const int MemoryBytes = 50_000;
     private const long Lease = -5;
 
-    private readonly ValueRig _rig = IndexRig.Create(MemoryBytes);
+    private readonly ValueRig _rig = IndexRig.Create(MemoryBytes, segmentBytes: 16 << 20);
     private readonly long _fileBytes;
 
     public IndexCostTests()
@@ -141,7 +141,7 @@ public sealed class IndexCostTests
     [Theory]
     [InlineData(false, Keys)]
     [InlineData(true, Keys / 2)]
-    public void A_huge_delete_goes_to_files_as_one_revision(bool isByLease, int deleted)
+    public void A_huge_delete_is_one_revision_and_takes_little_memory(bool isByLease, int deleted)
     {
         var revision = (isByLease ? _rig.Apply(LeaseRequests.Revoke(Lease)) : Delete("key", "kez"))!.Revision;
 
@@ -154,20 +154,6 @@ public sealed class IndexCostTests
         _rig.CountReadBytes(() => narrow.ReadRevision(revision).Count().ShouldBe(1)).ShouldBeLessThan(_fileBytes / 6);
         _rig.Store.Watches.MaxLoadedBytes = MemoryBytes;
         Should.Throw<QuorumException>(() => watch.Read(new List<KeyVersion>(), 1, 1)).Error.ShouldBe(QuorumError.TooLarge);
-    }
-
-    [Fact]
-    public void A_huge_delete_waits_for_room_on_the_disk()
-    {
-        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + (_fileBytes / 4);
-        Delete("key", "kez").ShouldBeNull();
-        ReadPage().Count.ShouldBe(Keys);
-
-        _rig.Disk.CapacityBytes = long.MaxValue;
-        while (_rig.Store.Continue() is null) _rig.Store.BackgroundWork?.Invoke();
-
-        ReadPage().Count.ShouldBe(0);
-        _rig.Flush();
     }
 
     [Fact]
@@ -193,7 +179,7 @@ public sealed class IndexCostTests
         Delete("key", "key1");
         var runs = _rig.Store.View.Index.Older;
 
-        runs.Replace(new([runs.All[0], runs.All[2]]), runs.All[0]).ShouldBeSameAs(runs);
+        runs.Replace([runs.All[^1], runs.All[0]], [runs.All[0]]).ShouldBeSameAs(runs);
     }
 
     [Fact]

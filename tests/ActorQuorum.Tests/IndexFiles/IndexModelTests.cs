@@ -1,5 +1,7 @@
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.Tests.IndexFiles;
 
@@ -24,9 +26,10 @@ public sealed class IndexModelTests
             Compare();
             index.Seal();
             if (!isInFiles) continue;
-            using var merge = new RunMerge(rig.Values, new(index.Older.All[..(run == 2 ? 2 : 1)]), new(CompactedRevision.None));
+            var choice = new MergeChoice(0, run == 2 ? 2 : 1);
+            using var merge = new MergeStep(rig.Values, index.Older, choice, new(CompactedRevision.None));
             merge.Advance(long.MaxValue);
-            index.Replace(merge.Inputs, merge.Result!);
+            index.Replace(merge.Inputs, merge.Outputs!.Value);
         }
 
         Compare();
@@ -58,7 +61,7 @@ public sealed class IndexModelTests
             root.Versions().Select(Describe)
                 .SequenceEqual(_changes.OrderBy(change => change.Key, StringComparer.Ordinal).ThenBy(change => -change.Revision))
                 .ShouldBeTrue();
-            root.Older.Changes(700).Select(change => (Convert.ToHexString(change.Key), change.Revision))
+            root.Older.Changes(700, KeyRange.All).Select(change => (Convert.ToHexString(change.Key), change.Revision))
                 .SequenceEqual(_changes.Where(change => change.Revision >= 700 && change.Revision <= root.History.Start)
                     .Select(change => (change.Key, change.Revision)))
                 .ShouldBeTrue();

@@ -2,7 +2,9 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.IndexFiles;
@@ -10,8 +12,12 @@ namespace ActorQuorum.Tests.IndexFiles;
 /// <summary>Does the background work on the index files of a <see cref="ValueRig"/>.</summary>
 internal static class IndexRig
 {
-    public static ValueRig Create(long memoryBytes = 1 << 20, ProcessorSet? processors = null) =>
-        new(ValueRig.Options with { IndexMemoryBytes = memoryBytes, BlockBytes = 256 }, processors, ValueFiles.IndexSuffix);
+        public static ValueRig Create(long memoryBytes = 1 << 20, ProcessorSet? processors = null, int segmentBytes = 16_000)
+    {
+        var options = ValueRig.Options with { IndexMemoryBytes = memoryBytes, BlockBytes = 256, FileBytes = segmentBytes };
+        return new(options, processors, ValueFiles.IndexSuffix);
+    }
+
 
     /// <summary>Takes a snapshot that lists index files, and deletes all files that it releases.</summary>
     public static SnapshotFile Flush(this ValueRig rig)
@@ -30,18 +36,49 @@ internal static class IndexRig
         return snapshot;
     }
 
-    /// <summary>Merges adjacent runs, and returns the size of the moved values.</summary>
-    public static long Merge(this ValueRig rig, int first = 0, int count = int.MaxValue, bool movesValues = false)
+    /// <summary>Merges adjacent layers, or takes only the first steps of that. Returns the size of the moved values.</summary>
+    public static long Merge(
+        this ValueRig rig, int first = 0, int count = int.MaxValue, bool movesValues = false, int steps = int.MaxValue)
+    {
+        count = Math.Min(count, rig.Store.View.Index.Older.All.Length - first);
+                if (count <= 0) return 0;
+        if (rig.Plan().Unfinished.Any(other => other.First < first + count && first < other.End))
+ 
+        {
+            rig.ContinueMerges(steps);
+            return 0;
+        }
+
+
+
+        rig.Values.Writer.Seal();
+                var emptied = rig.Values.Files.All.Where(_ => movesValues).Select(file => file.Number).ToHashSet();
+        var mover = new ValueMover(rig.Values) { Emptied = emptied };
+
+        var hasMore = rig.Step(new(first, count), mover);
+        for (var taken = 1; hasMore && taken < steps; taken++) hasMore = rig.Step(new(first, count + 1, Continues: true), mover);
+        mover.Release();
+        return mover.MovedBytes;
+    }
+
+        /// <summary>Takes further steps of the merges that have begun.</summary>
+    public static void ContinueMerges(this ValueRig rig, int steps = int.MaxValue)
+    {
+        for (var taken = 0; taken < steps && rig.Plan().Unfinished.Any(); taken++) rig.Step(rig.Plan().Unfinished.First());
+
+    }
+
+    public static MergePlanner Plan(this ValueRig rig) => new(rig.Store.View.Index, rig.Values);
+
+    /// <summary>Takes one step of a merge, and returns whether more must follow.</summary>
+    public static bool Step(this ValueRig rig, MergeChoice choice, ValueMover? mover = null)
     {
         var index = rig.Store.View.Index;
-        if (new RunSet([.. index.Older.All.Skip(first).Take(count)]) is not { IsEmpty: false } inputs) return 0;
-        rig.Values.Writer.Seal();
-        var emptied = rig.Values.Files.All.Where(_ => movesValues).Select(file => file.Number).ToHashSet();
-        var merge = new RunMerge(rig.Values, inputs, index.Horizon, emptied);
-        while (merge.Result is null) merge.Advance(500);
-        rig.Store.IndexChanges.Add(merge);
+        var step = new MergeStep(rig.Values, index.Older, choice, index.Horizon) { IsBounded = true, Values = mover };
+        while (step.Outputs is null) step.Advance(500);
+        rig.Store.IndexChanges.Add(step);
         rig.Publish();
-        return merge.MovedBytes;
+        return step.Outputs.Value.Length > 1;
     }
 
     public static KeySizes Measure(this ValueRig rig)
@@ -73,7 +110,7 @@ internal static class IndexRig
         return rig.Files.ReadBytes - before;
     }
 
-    private static void Publish(this ValueRig rig)
+    public static void Publish(this ValueRig rig)
     {
         rig.Store.Publish(rig.Index, 1);
         rig.Store.Announce();

@@ -1,8 +1,9 @@
-using ActorQuorum.Actors.Storage;
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.IndexFiles;
@@ -103,9 +104,19 @@ public sealed class IndexUpkeepTests
     public void Writes_are_slowed_while_merging_is_behind()
     {
         Start(log => log with { MaintenanceRateBytes = 3000, IndexMemoryBytes = 1000 });
-        Fill(300, 500);
+                var mostLayers = 0;
+        for (var i = 300; i < 800; i++)
+        {
+            var put = _cluster.Put(_leader, $"k{i}", new('v', 100));
+            _cluster.RunUntil(() => put.IsEnded, "the put has ended");
+            if (put.Message is { } refusal) refusal.ShouldContain("the leader slows writes");
+            mostLayers = Math.Max(mostLayers, GetRuns(_leader).All.Length);
+        }
 
-        GetRuns(_leader).All.Length.ShouldBeInRange(IndexPace.MaxRuns / 2, IndexPace.MaxRuns + 6);
+        mostLayers.ShouldBeInRange(MergePlanner.MaxLayers, MergePlanner.MaxLayers + 6);
+        _leader.Actors!.View.Problems.Find(ProblemKind.IndexBacklog).ShouldNotBeNull();
+        _cluster.RunUntil(() => _leader.Actors!.View.Problems.Find(ProblemKind.IndexBacklog) is null, "merging has caught up", 120);
+
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
@@ -147,7 +148,7 @@ public sealed class JournalHistoryTests
         _rig.CompactJournals();
         Disk.Merge();
 
-        Disk.Store.View.Index.Older.Changes(0).Count().ShouldBe((20 * 2) + 2);
+        Disk.Store.View.Index.Older.Changes(0, KeyRange.All).Count().ShouldBe((20 * 2) + 2);
     }
 
     [Fact]
@@ -165,8 +166,8 @@ public sealed class JournalHistoryTests
         Disk.Flush();
 
         var (index, records) = (Disk.Store.View.Index, TestEvents.Keys.Records(KeyName.Of("a"), 0));
-        index.Older.Changes(0).Count(change => change.Key.Length == 1).ShouldBe(2);
-        index.Older.Changes(0).Count(change => records.Contains(change.Key)).ShouldBe(6 * 500);
+        index.Older.Changes(0, KeyRange.All).Count(change => change.Key.Length == 1).ShouldBe(2);
+        index.Older.Changes(0, KeyRange.All).Count(change => records.Contains(change.Key)).ShouldBe(6 * 500);
         index.Versions().Count(version => version.HasKey(TestEvents.Keys.Head(KeyName.Of("a")).ToByteArray())).ShouldBe(6);
     }
 

@@ -78,7 +78,17 @@ internal static class MessageGenerators
         from number in Number from values in WantedValues.ListOf() select (PeerMessage)new ValueRequest(number, [.. values]),
         from number in Number from count in Gen.Choose(0, 3) from pieces in Pieces.ListOf(count)
         select (PeerMessage)new ValueReply(number, [.. pieces]),
+                from writes in Number from deletes in Number select (PeerMessage)new WritePace(writes, deletes),
+        from number in Number from start in Payload from end in Payload from revision in Number
+        select (PeerMessage)new IndexRangeRequest(number, start, revision / 2, end, revision)
+        {
+            MaxCompacted = (revision / 3) - 1, MaxJournalsCompacted = (revision / 5) - 1,
+        },
+        from number in Number from key in Payload from value in Payload from count in Gen.Choose(0, 3) from isLast in Flag
+        select (PeerMessage)new IndexRangeReply(
+            number, [.. Enumerable.Range(1, count).Select(i => new RangeVersion(key, 9 - i, i, i + 1, -i, value))], isLast),
         from index in Number select (PeerMessage)new SnapshotWanted(index),
+
         from index in Number from revision in Number select (PeerMessage)new SnapshotBase(index, revision),
         Gen.Constant<PeerMessage>(new SnapshotBaseWanted()),
         from number in Number from index in Number from revision in Number from compacted in Number from auth in Number

@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;
 using FsCheck.Fluent;

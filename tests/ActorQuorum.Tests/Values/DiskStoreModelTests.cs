@@ -56,7 +56,9 @@ public sealed class DiskStoreModelTests
         (4, Keys.Few.Select(key => new Step($"copy {Convert.ToHexString(key)}", pair => pair.Process(key)))),
         (25, Ranges.Any.Select(range => new Step($"{range}", pair => pair.Query(range)))),
         (3, Gen.Choose(0, 30).Select(kept => new Step($"keep {kept}", pair => pair.Compact(kept)))),
-        (3, Gen.Constant(new Step("watch", pair => pair.Watch()))),
+                (3, Gen.Constant(new Step("watch", pair => pair.Watch([0], [0])))),
+        (3, from key in Keys.Few from end in Keys.RangeEnd select new Step("watch a range", pair => pair.Watch(key, end))),
+
         (25, Gen.Constant(new Step("write", pair => pair.Disk.Values.New.WriteAll()))));
 
     private static readonly Gen<Step> s_indexStep = Gen.Frequency(
@@ -66,7 +68,11 @@ public sealed class DiskStoreModelTests
         (4, from first in Gen.Choose(0, 2)
             from count in Gen.Choose(1, 5)
             from moves in s_coin
-            select new Step($"merge {first} {count} {moves}", pair => pair.Merge(first, count, moves))),
+                        from steps in Gen.Elements(1, 2, int.MaxValue)
+            select new Step($"merge {first} {count} {moves} {steps}", pair => pair.Merge(first, count, moves, steps))),
+        (3, Gen.Constant(new Step("step", pair => pair.ContinueMerges()))),
+        (1, Gen.Constant(new Step("compact past", pair => pair.CompactPast()))),
+
         (1, Gen.Constant(new Step("reopen", pair => pair.Reopen()))),
         (2, s_coin.Select(isWhole => new Step($"transfer {isWhole}", pair => pair.Transfer(isWhole)))));
 
@@ -98,22 +104,31 @@ public sealed class DiskStoreModelTests
     }
 
     [Theory]
-    [InlineData(0, 100, 16)]
-    [InlineData(4000, 600, 100)]
-    [InlineData(1 << 20, 1 << 20, 2048)]
+        [InlineData(0, 100, 16, 600)]
+    [InlineData(0, 8, 16, 600)]
+    [InlineData(4000, 600, 100, 4000)]
+    [InlineData(1 << 20, 1 << 20, 2048, 16_000)]
+
     [Trait("Length", "long")]
-    public void Index_files_change_no_result_digest_or_size(int cacheBytes, int memoryBytes, int blockBytes)
+    public void Index_files_change_no_result_digest_or_size(int cacheBytes, int memoryBytes, int blockBytes, int segmentBytes)
     {
-        var options = ValueRig.Options with { CacheBytes = cacheBytes, IndexMemoryBytes = memoryBytes, BlockBytes = blockBytes };
-        var (forks, movedBytes) = (0, 0L);
+                var options = ValueRig.Options with
+        {
+            CacheBytes = cacheBytes, IndexMemoryBytes = memoryBytes, BlockBytes = blockBytes, FileBytes = segmentBytes,
+        };
+        var (forks, movedBytes, steps) = (0, 0L, 0);
+
         Prop.ForAll(Gen.ArrayOf(s_indexStep, 400).ToArbitrary(), script =>
         {
             var pair = new Pair(new(options, s_processors, countedSuffix: ""));
             foreach (var step in script) step.Run(pair);
-            pair.Reopen();
+                        pair.Reopen();
+            steps += pair.Steps;
             pair.Disk.Memory.TakenBytes.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
         }).Check(FixedCases.Config.WithMaxTest(4));
+        if (blockBytes < 2048) steps.ShouldBeGreaterThan(0, "the scripts interrupt merges");
+
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
     }
 
@@ -143,7 +158,11 @@ public sealed class DiskStoreModelTests
 
         public ValueRig Disk { get; }
 
-        public long MovedBytes { get; private set; }
+                public long MovedBytes { get; private set; }
+
+        /// <summary>How often a merge was found unfinished.</summary>
+        public int Steps { get; private set; }
+
 
         public void Write(ReadOnlyMemory<byte> command)
         {
@@ -162,7 +181,8 @@ public sealed class DiskStoreModelTests
             Format(Disk.Store.View.Query(query)).ShouldBe(Format(_memory.View.Query(query)));
         }
 
-        public void Watch() => ReadChanges(Disk.Store).ShouldBe(ReadChanges(_memory));
+                public void Watch(byte[] key, byte[] end) => ReadChanges(Disk.Store, key, end).ShouldBe(ReadChanges(_memory, key, end));
+
 
         public void Reclaim()
         {
@@ -199,11 +219,21 @@ public sealed class DiskStoreModelTests
             CheckState();
         }
 
-        public void Merge(int first, int count, bool movesValues)
+                public void Merge(int first, int count, bool movesValues, int steps)
         {
-            MovedBytes += Disk.Merge(first, count, movesValues);
+            MovedBytes += Disk.Merge(first, count, movesValues, steps);
             CheckState();
         }
+
+        public void ContinueMerges()
+        {
+            Steps += Disk.Plan().Unfinished.Count();
+            Disk.ContinueMerges(steps: 1);
+            CheckState();
+        }
+
+        public void CompactPast() => Write(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = _memory.Compacted }));
+
 
         public void Reopen()
         {
@@ -251,12 +281,13 @@ public sealed class DiskStoreModelTests
         private static (int, string?, long, string) Format(CommandResult result) =>
             (result.Code, result.Error, result.Revision, Convert.ToBase64String(result.Payload.Span));
 
-        private static List<string> ReadChanges(KeyValueStore store)
+        private static List<string> ReadChanges(KeyValueStore store, byte[] key, byte[] end)
         {
-            using var watch = store.Watches.Open(new(Keys.Interval([0], [0])), Math.Max(1, store.Compacted + 1), static () => { });
+            using var watch = store.Watches.Open(new(Keys.Interval(key, end)), Math.Max(1, store.Compacted), static () => { });
             List<KeyVersion> changes = [];
-            watch.Read(changes, int.MaxValue, long.MaxValue);
-            watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
+                        while (watch.Read(changes, int.MaxValue, long.MaxValue) is not WatchState.UpToDate and var state)
+                state.ShouldBe(WatchState.Behind);
+
             return changes.ConvertAll(change => $"{Describe(change)} after {Describe(watch.GetPrevious(change))}");
 
             static string Describe(KeyVersion? version) => version is null

@@ -5,6 +5,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;

@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties;
+using ActorQuorum.Duties.Admission;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Duties.Compaction;
 using ActorQuorum.Duties.Leases;
@@ -31,13 +32,15 @@ internal sealed class NodeActor : TurnActor
         (_context, _pending) = (context, pending);
         var duty = _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
         var space = new SpaceAlarms(duty);
-        var leases = new LeaseKeeper(duty, () => space.HasRoom);
+        var admission = new WriteAdmission(duty);
+        var leases = new LeaseKeeper(duty, () => space.HasRoom, admission);
 
         // The leases come after the other duties that can hold a request back, because admitting a request changes them.
         _duties =
         [
-            new MemberLinks(duty), new LevelRollout(duty), space, new ProcessorRollout(duty), leases, new AutoCompaction(duty),
-            new StateChecks(duty), new MemberSurveys(duty), new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
+            new MemberLinks(duty), new LevelRollout(duty), admission, space, new ProcessorRollout(duty), leases,
+            new AutoCompaction(duty), new StateChecks(duty), new MemberSurveys(duty),
+            new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
             new HeapWatch(duty, context.Lifetime, pending.Memory),
         ];

@@ -91,6 +91,7 @@ internal sealed class RequestRouter(
         foreach (var refused in turn.Refused)
         {
             _growth.Remove(refused.RequestId);
+            leases.OnEnded(refused.RequestId);
             if (pending.Find(refused.RequestId) is not { Stage: RequestStage.InCore } request) continue;
             if (!refused.IsOverloaded) pending.Requeue(request);
             else
@@ -113,6 +114,7 @@ internal sealed class RequestRouter(
     public void OnWaitEnded(EndedWait wait)
     {
         _growth.Remove(wait.RequestId);
+        leases.OnEnded(wait.RequestId);
         if (pending.Find(wait.RequestId) is not { } request) return;
         if (wait.End == WaitEnd.Applied)
         {
@@ -259,6 +261,7 @@ internal sealed class RequestRouter(
         {
             node.Tally.Proposals++;
             _growth.Add(request);
+            leases.OnProposed(request);
             var command = request.Outgoing;
             if (AppendBatch.Is(command.Span)) command = AppendBatch.Stamp(command, node.View.ClusterId, context.Time.GetUtcNow());
             forElection.Add(new Propose(request.Id, command));
@@ -288,11 +291,17 @@ internal sealed class RequestRouter(
         {
             if (pending.Find(id) is not { } request) continue;
 
-            // A lease request always asks the StorageActor, whose answer follows the lease changes up to the index.
-            if (request.Kind == RequestKind.Lease) Await(ready.Index, request);
+            if (request.Kind == RequestKind.Lease) AnswerLease(ready.Index, request);
             else if (request.ReplyTo is not ReplyToPeer follower) AnswerAt(ready.Index, request);
             else if (pending.Remove(request)) follower.ReadAt(ready.Index);
         }
+    }
+
+    /// <summary>A request that must wait always asks the StorageActor, whose answer follows the lease changes up to the index.</summary>
+    private void AnswerLease(long index, Request request)
+    {
+        if (leases.TryAnswerAtOnce(request) is not { } result) Await(index, request);
+        else if (pending.Remove(request)) request.ReplyTo.Answer(result);
     }
 
     private void AnswerAt(long index, Request request)

@@ -26,6 +26,8 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     /// <summary>Raised with the reason if the disk has no room for the snapshot, or if one of its values is damaged.</summary>
     public event Action<string>? Abandoned;
 
+    public BlockedUpkeep Blocked { get; } = new(context, node);
+
     /// <summary>The last entry of the snapshot that is being written. Null if there is none.</summary>
     public long? DraftIndex => _draft?.Head.Index;
 
@@ -62,6 +64,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         catch (DiskFullException)
         {
             draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Head.Index));
+            draft.LacksRoom = true;
         }
         catch (ValueUnavailableException damage)
         {
@@ -145,6 +148,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         _previousIndex = draft.Head.Index;
         context.Storage.Tell(new SnapshotEnded(elapsed));
         if (draft.References?.References is { } own && own == draft.Placed!.References) draft.Capture.OnPlaced(own);
+        Blocked.Clear(UpkeepWork.Snapshot);
         Placed?.Invoke(draft.Placed!);
         disk.CleanUp();
     }
@@ -159,6 +163,8 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log will keep growing.",
             node.Name, why);
         context.Storage.Tell(new SnapshotEnded(context.Now - draft.StartedAt));
+        if (draft.LacksRoom)
+            Blocked.Report(UpkeepWork.Snapshot, $"the disk has {node.Disk?.FreeBytes >> 20} MiB free, which is too little");
         Abandoned?.Invoke(why);
     }
 
@@ -177,6 +183,8 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         public ReferenceWriter? References { get; set; }
 
         public string? Failure { get; set; }
+
+        public bool LacksRoom { get; set; }
 
         public bool IsBusy { get; set; }
 

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Makes room for the leader's snapshot on a full disk, by deleting the value files of the state that it replaces. The log, the term and
-/// the vote stay. If the transfer fails after all, the missing values are healed like damaged ones.
+/// Makes room for the leader's snapshot on a full disk, by deleting the files of the state that it replaces: first values, and then the
+/// index. The log, the term and the vote stay. If the transfer fails after all, the missing files count as damaged.
 /// </summary>
 internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
 {
@@ -29,7 +29,8 @@ internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
         if (freeBytes >= bytes) return true;
         if (!incoming.MayDiscard || node.Store.Values is not { } values) return false;
         values.Writer.Seal();
-        List<ValueFile> files = [.. values.Files.All.Where(file => file is { State: not ValueFileState.Open, IsMissing: false })];
+        List<ValueFile> files =
+            [.. values.Files.All.Concat(values.Files.Indexes).Where(file => file is { State: not ValueFileState.Open, IsMissing: false })];
         if (freeBytes + files.Sum(file => file.SizeBytes) < bytes) return false;
 
         // Some more room keeps the node from raising the NOSPACE alarm during the transfer.
@@ -39,12 +40,13 @@ internal sealed class TransferRoom(Replica node, UpkeepDisk disk)
         {
             discardedBytes += file.SizeBytes;
             values.Files.Discard(file);
-            values.Damaged.Suspect(ValueFiles.ToLocation(file.Number, 0));
+            if (file.IsIndex) file.IsDamaged = true;
+            else values.Damaged.Suspect(ValueFiles.ToLocation(file.Number, 0));
         }
 
         node.StorageLogger.LogWarning(
-            "{Node} deleted {Bytes} bytes of its outdated values, to make room for the snapshot from {Member}. "
-            + "Until that is installed, reads of those values on this member wait or fail.",
+            "{Node} deleted {Bytes} bytes of its outdated files, to make room for the snapshot from {Member}. "
+            + "Until that is installed, reads of their keys on this member wait or fail.",
             node.Name, discardedBytes, node.NameOf(incoming.From));
         return true;
     }

@@ -33,7 +33,8 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private readonly long _session = (long)node.Seed;
     private readonly Queue<ImmutableArray<Entry>> _toApply = new();
     private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
-    private readonly IndexPace _pace = new(context, node, snapshots);
+    private readonly ApplyBrake _brake = new(context, node, snapshots);
+    private readonly KeyPrefetch _prefetch = new(node);
     private readonly List<OwnWrite> _ownWrites = [];
     private bool _hasSkippedEntries;
     private bool _isPaced;
@@ -84,10 +85,10 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             Report();
         }
 
-        _isPaced = _toApply.Count > 0 && _store.IsIndexAtRest && _pace.MustWait;
+        _isPaced = _toApply.Count > 0 && _store.IsIndexAtRest && _brake.MustWait;
         if (_toApply.Count == 0 || _isWorkerBusy || _isPaced || MustWait) return;
         ApplySlice();
-        _pace.OnSliceApplied();
+        _brake.OnSliceApplied();
         if (_store.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
@@ -104,7 +105,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         _isWorkerBusy = true;
         _worker ??= context.StartDisk("worker");
         var done = new BackgroundWorkDone(context.Now);
-        background = _pace.AddFetching(background, _toApply.SelectMany(entries => entries));
+        background = _prefetch.AddFetching(background, _toApply.SelectMany(entries => entries));
         _worker.Run(background, static () => { }, () => context.Storage.Tell(done));
     }
 

@@ -62,6 +62,10 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Whether the log takes space that the store needs. A snapshot that is smaller than that log then has no pause.</summary>
     private bool IsLogTooLong => node.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > node.View.State.MemoryBytes;
 
+    /// <summary>Whether writing the recent changes would take much of a small disk.</summary>
+    private bool IsTreeTooLarge =>
+        node.Store.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
+
     /// <summary>
     /// Whether the node replays its log, and has room to finish that first. A snapshot would slow the replay down, and be outdated at once.
     /// </summary>
@@ -87,6 +91,13 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     public void OnValuesMoved() => _haveValuesMoved = true;
 
+    /// <summary>Asks for a snapshot without the usual pause, because upkeep needs the room of the old files.</summary>
+    public void OnFilesReplaced()
+    {
+        _haveValuesMoved = true;
+        _notBefore = TimeSpan.Zero;
+    }
+
     public void OnEnded(TimeSpan duration)
     {
         (_isCapturing, _notBefore) = (false, context.Now + (duration * PauseFactor));
@@ -104,7 +115,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     {
         WaitsForRest = false;
         if (_isCapturing || _applied.Index == 0) return;
-        var isIndexFull = node.Store.IndexFullness >= 1 && context.Now >= _retryAt;
+        var isIndexFull = (node.Store.IndexFullness >= 1 || IsTreeTooLarge) && context.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
         if (node.Store.WantsIndexFiles && !TrySealIndex()) return;
         Restart(Metadata);

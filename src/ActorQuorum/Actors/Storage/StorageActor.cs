@@ -59,6 +59,7 @@ internal sealed class StorageActor : TurnActor
             case SnapshotRequested: _snapshots.Request(); break;
             case SnapshotNeeded(var index): _snapshots.Need(index); break;
             case ValuesMoved: _snapshots.OnValuesMoved(); break;
+            case FilesReplaced: _snapshots.OnFilesReplaced(); break;
             case InstallState install: _applier.Install(install); break;
             case StopStorage(var stopped):
                 _isStopping = true;

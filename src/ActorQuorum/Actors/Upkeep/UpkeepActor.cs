@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Indexes;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Duties.Alarms;
@@ -8,9 +9,9 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
-/// Connects the classes that take, send, receive and export snapshots, hash the state, and keep the value files. They work on one disk
-/// thread. The core decides who needs a snapshot and whether a received one is installed. Its path and its dispatcher are called
-/// <c>snapshots</c>, because peers, metrics and settings use that name.
+/// Connects the classes that take, send, receive and export snapshots, hash the state, and keep the value and index files. They work on
+/// one disk thread. The core decides who needs a snapshot and whether a received one is installed. Its path and its
+/// dispatcher are called <c>snapshots</c>, because peers, metrics and settings use that name.
 /// </summary>
 internal sealed class UpkeepActor : TurnActor
 {
@@ -22,6 +23,7 @@ internal sealed class UpkeepActor : TurnActor
     private readonly SnapshotExporter _exporter;
     private readonly StateHasher _hasher;
     private readonly ValueKeeper? _values;
+    private readonly IndexKeeper? _index;
     private readonly FileWatch? _files;
 
     public UpkeepActor(ActorHost context, Replica node)
@@ -35,6 +37,7 @@ internal sealed class UpkeepActor : TurnActor
         _exporter = new(context, node, _disk, _taker);
         _hasher = new(context, node, _disk);
         if (node.Store.Values is { } values) _values = new(context, node, _disk, _taker, values);
+        if (_values is not null) _index = new(context, node, _disk, _taker, _values.Reclaimer);
         if (node.Storage.Guard is { } guard) _files = new(context, node, _disk, _taker, guard);
         _taker.Placed += snapshot =>
         {
@@ -65,6 +68,7 @@ internal sealed class UpkeepActor : TurnActor
             case FromPeer(var from, SnapshotWanted(var index)): _sender.OnWanted(from, index); break;
             case FromPeer(var from, SnapshotBaseWanted): _receiver.OnBaseWanted(from); break;
             case FromPeer(var from, SnapshotBase known): _sender.OnBase(from, known); break;
+            case FromPeer { Message: IndexRangeRequest or IndexRangeReply } received: _index?.Handle(received); break;
             case FromPeer { Message: ValueMessage } received: _values?.Handle(received); break;
             case SnapshotDecided(var install): _receiver.OnSnapshotDecided(install); break;
             case ExportSnapshot(var request): _exporter.OnExport(request); break;
@@ -81,7 +85,12 @@ internal sealed class UpkeepActor : TurnActor
     protected override void EndTurn()
     {
         _files?.Continue();
-        if (!_receiver.HasDiscarded) _values?.Continue(_receiver.IsReceiving);
+        if (!_receiver.HasDiscarded)
+        {
+            _values?.Continue();
+            _index?.Continue(_receiver.IsReceiving);
+        }
+
         _taker.Continue();
         _sender.Continue();
         _hasher.Continue();

@@ -5,6 +5,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Values;

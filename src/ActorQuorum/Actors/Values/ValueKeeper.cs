@@ -7,7 +7,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors.Values;
 
-/// <summary>Writes new values, and connects the classes that keep the value and index files (docs/internals/storage.md).</summary>
+/// <summary>Writes new values, and connects the classes that keep the value files (docs/internals/storage.md).</summary>
 internal sealed class ValueKeeper
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
@@ -21,9 +21,6 @@ internal sealed class ValueKeeper
     private readonly ValueHealer _healer;
     private readonly ValueDonor _donor;
     private readonly LossReport _report;
-    private readonly IndexMerger _merger;
-    private readonly IndexReclaimer _indexReclaimer;
-    private readonly IndexChecker _indexChecker;
     private bool _isWriting;
     private TimeSpan _nextWrite;
 
@@ -35,9 +32,6 @@ internal sealed class ValueKeeper
         _healer = new(context, node, disk, values);
         _donor = new(context, node, disk, values);
         _report = new(context, node, disk, values.Damaged.Lost);
-        _merger = new(context, node, disk, values);
-        _indexReclaimer = new(context, node, disk, taker, _merger, _reclaimer);
-        _indexChecker = new(context, node, disk, values);
         values.New.Drained = () => context.Storage.Tell(ApplyMore.Instance);
         context.IsUpkeepBusy = IsBusy;
     }
@@ -45,24 +39,23 @@ internal sealed class ValueKeeper
     /// <summary>Damage and garbage appear without a message, so the actor needs ticks as long as there are files.</summary>
     public bool IsBusy => !_values.Files.IsEmpty || _values.New.HasBatch;
 
+    public ValueReclaimer Reclaimer => _reclaimer;
+
     public void Handle(FromPeer received)
     {
         if (received.Message is ValueRequest request) _donor.OnRequest(received.From, request);
         else if (received.Message is ValueReply reply) _healer.OnReply(received.From, reply);
     }
 
-    public void Continue(bool isReceivingSnapshot)
+    public void Continue()
     {
         WriteNewValues();
         if (!_values.Files.IsEmpty || _node.View.ValueFilesBytes > 0)
         {
             _reclaimer.Continue();
             _checker.Continue();
-            _indexReclaimer.Continue();
-            _merger.Continue();
         }
 
-        _indexChecker.Continue(isReceivingSnapshot);
         _healer.Continue();
         _report.Continue();
     }

@@ -1,4 +1,5 @@
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 

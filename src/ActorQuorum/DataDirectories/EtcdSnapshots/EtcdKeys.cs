@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 

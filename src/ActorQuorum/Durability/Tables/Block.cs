@@ -41,7 +41,8 @@ internal readonly ref struct Block
     {
         var common = key.CommonPrefixLength(_firstKey);
         if (common < _firstKey.Length && (common == key.Length || key[common] < _firstKey[common])) return 0;
-        var (low, high) = (0, Count);
+        var low = 0;
+        var high = Count;
         while (low < high)
         {
             var middle = (low + high) >>> 1;
@@ -59,6 +60,12 @@ internal readonly ref struct Block
     {
         var row = Open(at);
         return new() { Prefix = _firstKey[..(int)row.Number()], Suffix = row.Bytes(), Revision = row.Number(), Fields = row };
+    }
+
+    public BlockAddress GetChild(int at)
+    {
+        var fields = GetRow(at).Fields;
+        return BlockAddress.Read(ref fields);
     }
 
     private RowReader Open(int at) =>
@@ -94,13 +101,22 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
         }
     }
 
-    public long Signed() => Number() is var number ? (number >>> 1) ^ -(number & 1) : 0;
+    public long Signed()
+    {
+        var number = Number();
+        return (number >>> 1) ^ -(number & 1);
+    }
 
     public uint Checksum() => BinaryPrimitives.ReadUInt32LittleEndian(Take(sizeof(uint)));
 
     public ReadOnlySpan<byte> Bytes() => Take((int)Number());
 
-    private ReadOnlySpan<byte> Take(int length) => _bytes.Slice((_at += length) - length, length);
+    private ReadOnlySpan<byte> Take(int length)
+    {
+        var taken = _bytes.Slice(_at, length);
+        _at += length;
+        return taken;
+    }
 }
 
 internal static class RowWriter

@@ -15,7 +15,8 @@ internal static class KeyFilter
         var bits = new byte[((hashes.Count * BitsPerKey) + 7) / 8];
         foreach (var hash in hashes)
         {
-            for (var (probe, state) = (0, (ulong)hash); probe < Probes; probe++)
+            ulong state = hash;
+            for (var probe = 0; probe < Probes; probe++)
             {
                 var bit = NextBit(ref state, bits.Length);
                 bits[bit / 8] |= (byte)(1 << (bit % 8));
@@ -29,7 +30,8 @@ internal static class KeyFilter
     public static bool MayContain(ReadOnlySpan<byte> bits, ReadOnlySpan<byte> key)
     {
         if (bits.IsEmpty) return true;
-        for (var (probe, state) = (0, (ulong)Hash(key)); probe < Probes; probe++)
+        ulong state = Hash(key);
+        for (var probe = 0; probe < Probes; probe++)
         {
             var bit = NextBit(ref state, bits.Length);
             if ((bits[bit / 8] & (1 << (bit % 8))) == 0) return false;
@@ -38,6 +40,9 @@ internal static class KeyFilter
         return true;
     }
 
-    private static int NextBit(ref ulong state, int filterBytes) =>
-        (int)((((state = (state + 1) * 0x9E37_79B9_7F4A_7C15) >> 32) * 8 * (ulong)filterBytes) >> 32);
+    private static int NextBit(ref ulong state, int filterBytes)
+    {
+        state = (state + 1) * 0x9E37_79B9_7F4A_7C15;
+        return (int)(((state >> 32) * 8 * (ulong)filterBytes) >> 32);
+    }
 }

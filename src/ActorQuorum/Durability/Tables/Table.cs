@@ -1,3 +1,4 @@
+using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 
@@ -23,11 +24,18 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         byte[] buffer = [];
         try
         {
-            for (var address = root; address.Length > 0 && TryLoad(address, ref buffer, keeps: true);)
+            var address = root;
+            while (address.Length > 0 && TryLoad(address, ref buffer, keeps: true))
             {
                 var block = new Block(buffer.AsSpan(0, address.Length));
                 var before = block.CountBefore(key, BeforeAll - 1);
-                if (block.IsLeaf) return before < block.Count && block.GetRow(before) is var row && row.HasKey(key) ? decode(row) : null;
+                if (block.IsLeaf)
+                {
+                    if (before == block.Count) return null;
+                    var row = block.GetRow(before);
+                    return row.HasKey(key) ? decode(row) : null;
+                }
+
                 var child = block.GetRow(Math.Max(0, before - 1)).Fields;
                 address = BlockAddress.Read(ref child);
                 if (!KeyFilter.MayContain(child.Bytes(), key)) break;
@@ -48,6 +56,39 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
     public Cursor Seek(ReadOnlySpan<byte> key, long revision = long.MaxValue, bool keeps = true) =>
         new(this, key, Math.Min(revision, BeforeAll - 1), keeps);
 
+    /// <summary>
+    /// Reads all blocks past the cache. Returns null if they are intact. Otherwise it returns the last key before the first damaged block,
+    /// and the first key after the last one. Each is null if there is no such key.
+    /// </summary>
+    public (byte[]? KeyBefore, byte[]? KeyAfter)? FindDamage()
+    {
+        byte[]? keyBefore = null;
+        byte[]? keyAfter = null;
+        var isDamaged = false;
+        foreach (var leaf in ListLeaves(root))
+        {
+            isDamaged |= leaf is null;
+            if (leaf is null) keyAfter = null;
+            else if (isDamaged) keyAfter ??= new Block(leaf).GetRow(0).CopyKey();
+            else keyBefore = new Block(leaf).GetRow(new Block(leaf).Count - 1).CopyKey();
+        }
+
+        return isDamaged ? (keyBefore, keyAfter) : null;
+    }
+
+    /// <summary>Gives null for a block that cannot be read, and leaves out the blocks below it.</summary>
+    private IEnumerable<byte[]?> ListLeaves(BlockAddress address)
+    {
+        if (address.Length == 0) return [];
+        var bytes = new byte[address.Length];
+        if (store.Files.Read(file, address.Offset, address.Crc, bytes) is not null) return [null];
+        var block = new Block(bytes);
+        if (block.IsLeaf) return [bytes];
+        var children = new BlockAddress[block.Count];
+        for (var at = 0; at < children.Length; at++) children[at] = block.GetChild(at);
+        return children.SelectMany(ListLeaves);
+    }
+
     private bool TryLoad(BlockAddress address, ref byte[] buffer, bool keeps)
     {
         if (buffer.Length < address.Length)
@@ -63,16 +104,20 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
     /// <summary>Reads rows in order, and holds one block of each level.</summary>
     internal sealed class Cursor : IDisposable
     {
+        private const int LargeBlockBytes = 64 << 10;
+
         private readonly Table _table;
         private readonly bool _keeps;
         private readonly Level? _leaf;
 
         public Cursor(Table table, ReadOnlySpan<byte> key, long revision, bool keeps)
         {
-            (_table, _keeps) = (table, keeps);
+            _table = table;
+            _keeps = keeps;
             for (var address = table.Root; address.Length > 0; address = _leaf.Child)
             {
-                var block = Load(_leaf = new(_leaf), address);
+                _leaf = new(_leaf);
+                var block = Load(_leaf, address);
                 _leaf.At = block.CountBefore(key, revision) - 1;
                 if (block.IsLeaf) break;
                 _leaf.At = Math.Max(0, _leaf.At);
@@ -84,31 +129,33 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 
         public bool MoveNext() => Advance(_leaf);
 
-        /// <summary>Skips the rest of the current block's rows before a key, which must be above the current one.</summary>
-        public void SkipBefore(ReadOnlySpan<byte> key) => _leaf!.At = _leaf.Block.CountBefore(key, BeforeAll - 1) - 1;
+        /// <summary>Frees a large leaf after its last row, because a merge has many cursors. The current row becomes invalid.</summary>
+        public void ReleaseLargeLeaf()
+        {
+            if (_leaf!.Length > LargeBlockBytes && _leaf.At == _leaf.Count - 1) _leaf.Release();
+        }
 
         public void Dispose()
         {
-            for (var level = _leaf; level is not null; level = level.Parent)
-            {
-                BufferPool.Return(level.Buffer);
-                level.Buffer = [];
-            }
+            for (var level = _leaf; level is not null; level = level.Parent) level.Release();
         }
 
         private bool Advance(Level? level)
         {
             if (level is null) return false;
-            if (++level.At < level.Count) return true;
+            level.At++;
+            if (level.At < level.Count) return true;
             if (!Advance(level.Parent)) return false;
-            Load(level, level.Parent!.Child);
+            var block = Load(level, level.Parent!.Child);
+            Invariant.Check(block.IsLeaf == (level == _leaf), "the leaves of a table have different depths");
             return true;
         }
 
         private Block Load(Level level, BlockAddress address)
         {
             if (!_table.TryLoad(address, ref level.Buffer, _keeps)) throw DiskReads.NotCached();
-            (level.Length, level.At) = (address.Length, 0);
+            level.Length = address.Length;
+            level.At = 0;
             var block = level.Block;
             level.Count = block.Count;
             return block;
@@ -125,7 +172,13 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 
             public Block Block => new(Buffer.AsSpan(0, Length));
 
-            public BlockAddress Child => Block.GetRow(At).Fields is var fields ? BlockAddress.Read(ref fields) : default;
+            public BlockAddress Child => Block.GetChild(At);
+
+            public void Release()
+            {
+                BufferPool.Return(Buffer);
+                Buffer = [];
+            }
         }
     }
 }

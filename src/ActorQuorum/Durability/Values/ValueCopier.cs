@@ -56,21 +56,36 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
         if (_shared.Add(file)) store.Files.Hold(file);
     }
 
-    /// <summary>Makes all values durable.</summary>
-    public void Complete()
+    /// <summary>Makes all values durable. Later values go to the same file.</summary>
+    public void Flush()
     {
-        if (_file is null) return;
+        if (_file is null || _buffer.WrittenCount + _unflushedBytes == 0) return;
         Write();
         _file.Writing!.Flush();
-        _file.EndWriting();
-        (_file, _unflushedBytes) = (null, 0);
+        _unflushedBytes = 0;
+    }
+
+    /// <summary>Like <see cref="Release"/>, for the files that get no more values.</summary>
+    public void ReleaseFull()
+    {
+        foreach (var file in _created.Where(file => file != _file)) file.State = ValueFileState.Sealed;
+        _created.RemoveAll(file => file != _file);
+    }
+
+    /// <summary>Makes all values durable, and ends the file.</summary>
+    public void Complete()
+    {
+        Flush();
+        _file?.EndWriting();
+        _file = null;
     }
 
     /// <summary>Lets the files be reclaimed. The published state must reach all of their values that are still needed.</summary>
     public void Release()
     {
         _file?.EndWriting();
-        foreach (var file in _created.Concat(_shared)) file.State = ValueFileState.Sealed;
+        foreach (var file in _created) file.State = ValueFileState.Sealed;
+        foreach (var file in _shared) file.EndHold();
         _created.Clear();
         _shared.Clear();
     }

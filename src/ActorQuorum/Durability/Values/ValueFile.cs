@@ -17,11 +17,17 @@ internal sealed class ValueFile(int number)
 {
     private long _sizeBytes;
     private int _readers;
+    private int _holds;
+    private volatile ValueFileState _state;
 
     /// <summary>The number in the file's name. It is never used twice while a snapshot refers to it.</summary>
     public int Number => number;
 
-    public ValueFileState State { get; set; }
+    public ValueFileState State
+    {
+        get => Volatile.Read(ref _holds) > 0 ? ValueFileState.Open : _state;
+        set => _state = value;
+    }
 
     /// <summary>Whether the file holds a part of the key index instead of values.</summary>
     public bool IsIndex { get; init; }
@@ -54,6 +60,15 @@ internal sealed class ValueFile(int number)
     }
 
     public void AddReaders(int count) => Interlocked.Add(ref _readers, count);
+
+    /// <summary>Keeps the file open until <see cref="EndHold"/>, whatever its writer does meanwhile.</summary>
+    public void Hold()
+    {
+        Interlocked.Increment(ref _holds);
+        if (_state == ValueFileState.Retired) _state = ValueFileState.Sealed;
+    }
+
+    public void EndHold() => Interlocked.Decrement(ref _holds);
 
     public void EndWriting()
     {

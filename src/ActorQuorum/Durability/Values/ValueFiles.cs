@@ -97,7 +97,11 @@ internal sealed class ValueFiles : IDisposable
     public ValueFile? Find(int number) => _files.GetValueOrDefault(number);
 
     /// <summary>Keeps a sealed file from being reclaimed, because a snapshot that is not installed yet refers to it.</summary>
-    public void Hold(ValueFile file) => (file.State, HoldCount) = (ValueFileState.Open, HoldCount + 1);
+    public void Hold(ValueFile file)
+    {
+        file.Hold();
+        HoldCount++;
+    }
 
     /// <summary>Creates a file durably. An existing file is never appended to, because a crash may have torn its end.</summary>
     public ValueFile Create(bool isIndex = false)

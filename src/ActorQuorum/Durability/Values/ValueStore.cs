@@ -4,7 +4,8 @@ namespace ActorQuorum.Durability.Values;
 
 /// <summary>
 /// The values of a node that are too large to stay in memory (docs/internals/storage.md). The log remains the source of truth: a value must
-/// be durable here only before a snapshot refers to it. Any thread can read. Only the snapshots' disk thread writes.
+/// be durable here only before a snapshot refers to it. Any thread can read. Each file has one writer, which runs on the
+/// UpkeepActor's disk thread once the node has started.
 /// </summary>
 internal sealed class ValueStore : ValueSource, IDisposable
 {
@@ -14,12 +15,14 @@ internal sealed class ValueStore : ValueSource, IDisposable
     private const long MaxFileBytes = 1L << 30;
 
     private volatile StoredValue? _blocking;
+    private long _upkeepMemoryBytes;
 
     public ValueStore(IFileSystem files, string directory, ValueStoreOptions options)
     {
         (Options, Files, Cache) = (options, new(files, directory), new(options.CacheBytes));
         Writer = new(this, holdsFiles: false);
         New = new(Writer, options.BatchBytes);
+        IndexFileBytes = options.GetIndexFileBytes(long.MaxValue);
     }
 
     public ValueStoreOptions Options { get; }
@@ -33,6 +36,12 @@ internal sealed class ValueStore : ValueSource, IDisposable
     public NewValues New { get; }
 
     public DamagedValues Damaged { get; } = new();
+
+    /// <summary>The largest size of a new index file. It follows the size of the disk.</summary>
+    public long IndexFileBytes { get; set; }
+
+    /// <summary>The memory that merges and other writers of index files hold.</summary>
+    public long UpkeepMemoryBytes => Volatile.Read(ref _upkeepMemoryBytes);
 
     /// <summary>The damaged value without which the state machine cannot apply its next entry, or null.</summary>
     public StoredValue? Blocking
@@ -109,7 +118,9 @@ internal sealed class ValueStore : ValueSource, IDisposable
 
     public bool TryReadCached(long location, uint crc, Span<byte> into) => Cache.TryCopy(location, into) && Crc32C.Append(0, into) == crc;
 
-    /// <summary>Returns the size at which a new file ends.</summary>
+    public void AddUpkeepMemory(long bytes) => Interlocked.Add(ref _upkeepMemoryBytes, bytes);
+
+    /// <summary>Returns the size at which a new value file ends.</summary>
     public long GetFileLimit() => Math.Min(Math.Max(Options.FileBytes, Files.SizeBytes / FilesPerStore), MaxFileBytes);
 
     public void Dispose() => Files.Dispose();
@@ -147,4 +158,14 @@ internal sealed record ValueStoreOptions
 
     /// <summary>Values are not written if less than this would remain free on the disk.</summary>
     public long ReserveBytes { get; init; }
+
+    /// <summary>An index file ends when the rows that it must sort take this much memory.</summary>
+    public long SortBytes => Math.Max(IndexMemoryBytes / 4, 4L * StepBytes);
+
+    /// <summary>A delete whose tombstones would take this much memory is recorded as a range instead.</summary>
+    public long RemovalBytes => Math.Max(1, ReserveBytes > 0 ? Math.Min(IndexMemoryBytes / 8, ReserveBytes / 2) : IndexMemoryBytes / 8);
+
+    /// <summary>Returns the largest size of an index file: a quarter of a value file, and at most a 128th of the disk.</summary>
+    public long GetIndexFileBytes(long capacityBytes) =>
+        Math.Max(8L * BlockBytes, Math.Min(Math.Min(FileBytes / 4, 64L << 20), capacityBytes / 128));
 }

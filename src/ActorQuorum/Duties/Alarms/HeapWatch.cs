@@ -37,8 +37,9 @@ internal sealed class HeapWatch : IDuty
     {
         if (_node.Memory.Account is not { } account) return;
         var values = _node.View.Values;
-        var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes)
-            + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.Found.MaxBytes;
+        var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.UpkeepMemoryBytes)
+            + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.Found.MaxBytes
+            + _node.Store.DeferredTreeBytes;
         var (nodes, othersBytes) = account.Report(this, heldBytes + MessageTickets.MaxHeldBytes);
 
         // The node can fail on another thread during this tick.

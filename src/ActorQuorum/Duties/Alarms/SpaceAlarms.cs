@@ -90,7 +90,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         var isLimitReached = _limits.IsReached;
         if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
-            return state.View.Keys.HasFiles ? AdmitDelete(request.Payload, state.View.Keys) : null;
+            return null;
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
@@ -102,18 +102,6 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys";
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
-    }
-
-    /// <summary>A huge delete writes its tombstones to an index file. Without room for that, it would block all later commands.</summary>
-    private Hold? AdmitDelete(ReadOnlyMemory<byte> command, IKeyReader index)
-    {
-        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;
-        if (DeleteRangeFields.Read(request, out var delete) is not null) return null;
-        var count = DiskReads.TryWithout(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
-        var (sizeBytes, log) = (count * (index.Sizes.LatestBytes / Math.Max(1, index.Live)), _node.Options.Log);
-        return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _node.Disk?.FreeBytes - (log.ReserveBytes / 2)
-            ? new(QuorumError.NoSpace, $"the disk has no room to record {count} deletes; delete fewer keys, and compact", CanWait: false)
-            : null;
     }
 
     private void Report(bool isOverQuota)

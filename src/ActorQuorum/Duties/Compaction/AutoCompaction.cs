@@ -3,6 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.Duties.Compaction;
@@ -13,7 +14,7 @@ namespace ActorQuorum.Duties.Compaction;
 /// </summary>
 internal sealed class AutoCompaction(DutyContext context) : IDuty
 {
-    /// <summary>So many newer keys end a journal's history early. Most of it then never reaches the index files.</summary>
+    /// <summary>Compact a journal early when this many newer keys exist. Its history then rarely reaches the index files.</summary>
     private const int MaxNewerKeys = 10_000;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -29,12 +30,24 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
         _next = context.Now + s_period;
         var view = context.State.View;
         Compact(Math.Max(_schedule.Find(context.Now, view.Revision, view.Compacted) ?? 0, context.State.SurplusRevision));
+        if (view.Level >= FeatureLevel.BoundedSteps) CompactPastLargeDelete(view);
         if (view.Level >= FeatureLevel.Appends) CompactJournals(view.Index.Journals, view.Keys.Live);
     }
 
     public void Handle(object message)
     {
         if (message is StateApplied) Compact(context.State.SurplusRevision);
+    }
+
+    /// <summary>
+    /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. If space is short, they must go. No
+    /// client could make that happen while puts are refused, because it cannot compact beyond the newest revision.
+    /// </summary>
+    private void CompactPastLargeDelete(KeyValueView view)
+    {
+        var isShort = view.Alarms.HasNoSpace || context.Node.Disk is { IsShort: true };
+        if (!isShort || view.Compacted <= 0 || view.Compacted != context.Node.View.CompactedLargeDelete || !_command.IsReady) return;
+        _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
 
     /// <summary>Watches get some time to read a change. Later changes wait for the next compaction.</summary>

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
+using ActorQuorum.Duties.Admission;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
@@ -13,7 +14,8 @@ namespace ActorQuorum.Duties.Leases;
 /// </summary>
 /// <param name="context">The node.</param>
 /// <param name="hasRoom">Whether the members have room for entries that are not essential.</param>
-internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDuty
+/// <param name="admission">Paces the expiries while the index is short of room for tombstones.</param>
+internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, WriteAdmission admission) : IDuty
 {
     private const int LeasesPerExpiry = 100;
 
@@ -26,6 +28,9 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDu
     private readonly LeaseTimeRecorder _recorder = new();
     private readonly LeaderCommand _times = new(context);
 
+    /// <summary>The lease of each revoke that this leader has proposed and not applied, by the id of its request.</summary>
+    private readonly Dictionary<long, long> _revokes = [];
+
     /// <summary>The term in which this node has restarted the timers of all leases.</summary>
     private long _startedInTerm;
 
@@ -34,9 +39,13 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDu
     public void Tick()
     {
         if (!KeepsLeases) return;
-        for (var i = 0; i < ExpiriesPerTick; i++)
-            if (_leases.TakeExpired(context.Now, LeasesPerExpiry) is { IsEmpty: false } expired)
-                Expire(expired);
+        for (var i = 0; i < ExpiriesPerTick && admission.AllowsExpiry; i++)
+        {
+            if (_leases.TakeExpired(context.Now, LeasesPerExpiry) is not { IsEmpty: false } expired) continue;
+            admission.OnExpiry(expired);
+            Expire(expired);
+        }
+
         if (context.State.View.Level >= FeatureLevel.LeaseTimes && _times.IsReady
             && _recorder.TakeCommand(_leases, context.Now, mayRecord: _leases.Count > 0 && hasRoom()) is { } command)
         {
@@ -49,7 +58,10 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDu
         switch (message)
         {
             // Start the timers once all earlier entries are applied, because one of them may erase a recorded time.
-            case Elected: context.WhenApplied(context.Core.LastIndex, Start); break;
+            case Elected:
+                _revokes.Clear();
+                context.WhenApplied(context.Core.LastIndex, Start);
+                break;
             case StateApplied { Leases: { } changes }:
                 _leases.Apply(changes, context.Now);
                 _recorder.Apply(changes);
@@ -62,11 +74,33 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDu
     public Hold? Admit(Request request)
     {
         if (!context.IsLeading) return null;
-        if (request.Kind == RequestKind.Command) NoteRevoke(request.Payload);
         if (request.Kind != RequestKind.Lease) return null;
         var mustWait = !KeepsLeases || (ReadId(request, out var kind) is { } id
             && RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded);
         return mustWait ? s_waitForLog : null;
+    }
+
+    /// <summary>Called when a command goes to the core.</summary>
+    public void OnProposed(Request request)
+    {
+        if (request.Payload.Span is not [_, (byte)CommandKind.LeaseRevoke, ..]) return;
+        if (!Command.TryDecode(request.Payload, out _, out var message) || LeaseFields.Read(message, out var fields) is not null) return;
+        _leases.ExpectRevoke(fields.Id);
+        _revokes[request.Id] = fields.Id;
+    }
+
+    /// <summary>Called when a command was applied, replaced or refused.</summary>
+    public void OnEnded(long requestId) => _revokes.Remove(requestId);
+
+    /// <summary>
+    /// Answers a keep-alive as soon as a majority has confirmed leadership, so that it does not wait for a long command. Only an expiry
+    /// or a revoke can end a live lease, and this leader knows those that it has not applied yet.
+    /// </summary>
+    /// <returns>Null if the request must wait for the applying.</returns>
+    public CommandResult? TryAnswerAtOnce(Request request)
+    {
+        if (!KeepsLeases || ReadId(request, out var kind) is not { } id || kind != CommandKind.LeaseKeepAlive) return null;
+        return _leases.Find(id, context.Now, out _, out _) == LeaseState.Alive && !_revokes.ContainsValue(id) ? Answer(request) : null;
     }
 
     /// <summary>
@@ -106,15 +140,6 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom) : IDu
         if (isRefused) _leases.CancelExpiry(expired);
         else context.Node.Tally.LeasesExpired += expired.Length;
     });
-
-    private void NoteRevoke(ReadOnlyMemory<byte> command)
-    {
-        if (command.Span is [_, (byte)CommandKind.LeaseRevoke, ..] && Command.TryDecode(command, out _, out var message)
-            && LeaseFields.Read(message, out var fields) is null)
-        {
-            _leases.ExpectRevoke(fields.Id);
-        }
-    }
 
     private LeaseState RenewOrFind(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
     {

@@ -82,6 +82,9 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => tally.Leases);
         Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node answered as the leader.", () => tally.KeepAlives);
         Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => tally.LeasesExpired);
+        Counter(
+            "actorquorum.requests.slowed", "{request}", "Writes that this node delayed or refused as the leader, because of a backlog.",
+            () => tally.SlowedWrites);
         Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
@@ -133,9 +136,10 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
             () => _actors().Replica.Descriptors is { IsLimited: true } descriptors ? descriptors.Limit : 0);
         Gauge("actorquorum.index.size", "By", "Size of the index files in use.", () => View.State.View.Index.Older.FileBytes);
+        Gauge("actorquorum.index.files", "{file}", "Index files in use.", () => View.State.View.Index.Older.Files.Length);
         Gauge(
-            "actorquorum.index.files", "{file}", "Index files in use. Above 24, merging is behind and writes are slowed.",
-            () => View.State.View.Index.Older.Files.Length);
+            "actorquorum.index.backlog", "{layer}", "How far the upkeep of the index is behind. Each unit halves the rate of writes.",
+            () => (long)Math.Ceiling(View.IndexBacklog));
         Gauge("actorquorum.values.size", "By", "Size of the value files, including unreclaimed space.", () => View.ValueFilesBytes);
         Counter(
             "actorquorum.values.damaged", "{value}", "Times that a value was found damaged. An unhealed value counts repeatedly.",

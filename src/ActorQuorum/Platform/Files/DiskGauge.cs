@@ -31,6 +31,8 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>The log and the room for reclaiming each get at most this part of a small disk.</summary>
     private const int ShareDivisor = 8;
 
+    private const int TreeDivisor = 32;
+
     /// <summary>Files that are about to be renamed or deleted make the disk look smaller, so a lower capacity counts only later.</summary>
     private static readonly TimeSpan s_capacityPeriod = TimeSpan.FromSeconds(30);
 
@@ -61,10 +63,22 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>Whether garbage takes space that is meant for a copy of the log.</summary>
     public bool IsCrowded => FreeBytes - KeptBytes - LogBytes < 2 * reserveBytes;
 
+    /// <summary>Whether the store has reached the limit of the cluster.</summary>
+    public bool IsAtLimit => _storeBytes >= ClusterLimitBytes;
+
+    /// <summary>Whether the disk is crowded, or the store has three quarters of the cluster's limit.</summary>
+    public bool IsShort => IsCrowded || _storeBytes >= ClusterLimitBytes / 4 * 3;
+
+    /// <summary>Whether more tombstones would take the room that a snapshot and a merge need.</summary>
+    public bool LacksRoomForUpkeep => FreeBytes - SnapshotBytes - MergeBytes < reserveBytes;
+
+    /// <summary>The free space plus the node's own files.</summary>
+    public long CapacityBytes => Volatile.Read(ref _capacityBytes);
+
     /// <summary>The size of the newest snapshot, if no value file can be deleted before the next one has been written.</summary>
     public long SnapshotBytes { get; set; }
 
-    /// <summary>The space that a merge of all index files needs, beyond what current merges have taken.</summary>
+    /// <summary>The space for the next steps of merging and for the recent changes, beyond what merges have taken.</summary>
     public long MergeBytes { get; set; }
 
     /// <summary>The size of the snapshot that is arriving.</summary>
@@ -100,6 +114,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     public bool IsLogTooLong(long sizeBytes) =>
         sizeBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor / 2
         || sizeBytes > Math.Max(FreeBytes / 4 ?? long.MaxValue, reserveBytes);
+
+    /// <summary>Whether recent changes that take this much room in index files should be written now.</summary>
+    public bool IsTreeTooLarge(long writtenBytes) => writtenBytes > Volatile.Read(ref _capacityBytes) / TreeDivisor;
 
     /// <summary>Whether a log of this size must give up the entries that it keeps for followers.</summary>
     public bool MustTrim(long logBytes) =>

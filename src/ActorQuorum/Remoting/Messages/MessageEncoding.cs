@@ -57,6 +57,9 @@ internal static partial class MessageEncoding
         SnapshotWanted => "SN",
         SnapshotBaseWanted => "BW",
         SnapshotBase => "BS",
+        IndexRangeRequest => "IW",
+        IndexRangeReply => "IT",
+        WritePace => "WP",
         Ballot => "BA",
         Greeting => "HI",
         _ => throw Unsendable(message),
@@ -163,6 +166,9 @@ internal static partial class MessageEncoding
         "SN" => new SnapshotWanted(Number(Parse(Wire.SnapshotWanted.Parser, body).Index)),
         "BW" => new SnapshotBaseWanted(),
         "BS" => FromWire(Parse(Wire.SnapshotBase.Parser, body)),
+        "IW" => FromWire(Parse(Wire.IndexRangeRequest.Parser, body)),
+        "IT" => FromWire(Parse(Wire.IndexRangeReply.Parser, CheckVersionCount(body))),
+        "WP" => FromWire(Parse(Wire.WritePace.Parser, body)),
         "BA" => FromWire(Parse(Wire.Ballot.Parser, CheckFieldCount(body)), header),
         "HI" => Greeting.Instance,
         _ => throw new MalformedMessageException("its kind is unknown; run the same release on all members"),
@@ -191,6 +197,7 @@ internal static partial class MessageEncoding
         {
             Bytes = (ulong)limit.Bytes, KeyQuota = (ulong)limit.KeyQuotaBytes, StoreQuota = (ulong)limit.StoreQuotaBytes,
         },
+        WritePace(var writes, var deletes) => new Wire.WritePace { WriteBytes = (ulong)writes, DeleteBytes = (ulong)deletes },
         DigestRequest m => new Wire.DigestRequest
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,

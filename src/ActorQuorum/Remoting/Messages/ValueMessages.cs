@@ -30,3 +30,29 @@ internal sealed record SnapshotBaseWanted : ValueMessage;
 
 /// <summary>The last entry and the revision of the sender's snapshot. Both are zero if it needs the whole state.</summary>
 internal sealed record SnapshotBase(long Index, long Revision) : ValueMessage;
+
+/// <summary>Asks for the readable versions of a range of keys. The answer is an <see cref="IndexRangeReply"/>.</summary>
+/// <param name="Number">Identifies the request.</param>
+/// <param name="From">The first key.</param>
+/// <param name="FromRevision">The highest revision of that key.</param>
+/// <param name="To">The first key after the range. Empty if the range has no end.</param>
+/// <param name="Revision">The highest revision of all keys.</param>
+internal sealed record IndexRangeRequest(
+    long Number, ReadOnlyMemory<byte> From, long FromRevision, ReadOnlyMemory<byte> To, long Revision)
+    : ValueMessage
+{
+    /// <summary>A member that has compacted beyond this revision must refuse. It is -1 before the first compaction.</summary>
+    public long MaxCompacted { get; init; }
+
+    /// <summary>Like <see cref="MaxCompacted"/>, for the keys of journals.</summary>
+    public long MaxJournalsCompacted { get; init; }
+}
+
+internal readonly record struct RangeVersion(
+    ReadOnlyMemory<byte> Key, long Revision, long CreateRevision, long Version, long Lease, ReadOnlyMemory<byte> Value);
+
+/// <summary>The first of the requested versions, by key and newest first. A refusal is empty, and not the last.</summary>
+internal sealed record IndexRangeReply(long Number, ImmutableArray<RangeVersion> Versions, bool IsLast) : ValueMessage
+{
+    public const int MaxVersions = 8192;
+}

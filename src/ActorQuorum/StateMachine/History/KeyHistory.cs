@@ -9,6 +9,12 @@ internal sealed class KeyHistory
     /// <summary>The approximate size of a version, excluding its key and value.</summary>
     private const int VersionBytes = 100;
 
+    /// <summary>The most that the two rows of a version usually take in an index file, besides its key and its value.</summary>
+    private const int RowBytes = 48;
+
+    /// <summary>A larger value is in a value file.</summary>
+    private const int MaxRowValueBytes = 64;
+
     private static readonly byte[] s_blankKey = [0];
 
     /// <summary>The versions of the revision in progress. They are not yet visible to readers and can be undone.</summary>
@@ -46,6 +52,9 @@ internal sealed class KeyHistory
     /// <summary>The changes up to this revision are in older runs of the index. Zero if there are none.</summary>
     public long Start { get; init; }
 
+    /// <summary>About the most room that the versions would take in index files. Those store a key twice for each version.</summary>
+    public long WrittenBytes { get; private set; }
+
     /// <summary>The versions of the revision in progress.</summary>
     public IReadOnlyList<KeyVersion> Pending => _pending;
 
@@ -67,6 +76,9 @@ internal sealed class KeyHistory
         _gaps = _gaps.Add(new(_revision, revision));
         Volatile.Write(ref _revision, revision);
     }
+
+    /// <summary>Completes a revision without changes.</summary>
+    public void AddEmptyRevision() => Volatile.Write(ref _revision, _revision + 1);
 
     /// <summary>Adds a version. If it belongs to a later revision, the revision in progress is closed first.</summary>
     public void Add(KeyVersion version)
@@ -187,7 +199,9 @@ internal sealed class KeyHistory
             return null;
         }
 
-        Volatile.Write(ref _first.Versions[_removedCount++], null);
+        Volatile.Write(ref _first.Versions[_removedCount], null);
+        _removedCount++;
+        if (!IsBlank(version)) WrittenBytes -= GetWrittenSize(version);
         return version;
     }
 
@@ -209,7 +223,12 @@ internal sealed class KeyHistory
         }
 
         version = Horizon.IsJournal(reader.Current.Key) ? reader.Current : null;
-        if (version?.ModRevision < compacted) reader.Blank();
+        if (version?.ModRevision < compacted)
+        {
+            WrittenBytes -= GetWrittenSize(version);
+            reader.Blank();
+        }
+
         _journals.Reader = reader;
         return true;
     }
@@ -254,7 +273,13 @@ internal sealed class KeyHistory
         _last.Versions[_last.Count] = version;
         _last.Count++;
         _addedBytes += GetSize(version);
+        WrittenBytes += GetWrittenSize(version);
     }
+
+    private static bool IsBlank(KeyVersion version) => ReferenceEquals(version.Key, s_blankKey);
+
+    private static long GetWrittenSize(KeyVersion version) =>
+        RowBytes + (2L * version.Key.Length) + (version.ValueLength <= MaxRowValueBytes ? version.ValueLength : 0);
 
     private static long GetSize(KeyVersion version) => VersionBytes + version.Key.Length + version.ValueLength;
 
@@ -289,10 +314,14 @@ internal sealed class KeyHistory
             return false;
         }
 
-        /// <summary>Skips the chunks that have only versions of journals, from before a revision.</summary>
-        public void SkipJournals(long before)
+        /// <summary>Skips the chunks that have only versions of journals.</summary>
+        public void SkipJournals()
         {
-            while (_chunk.Next is { } next && next.FirstRevision < before && _chunk.HasOnlyJournals) (_chunk, _next) = (next, 0);
+            while (_chunk.Next is { } next && _chunk.HasOnlyJournals)
+            {
+                _chunk = next;
+                _next = 0;
+            }
         }
 
         /// <summary>Also skips the versions that a compaction has removed. Only for the writing thread.</summary>
@@ -310,8 +339,6 @@ internal sealed class KeyHistory
             _next > 1 && _chunk.Versions[_next - 2] is { } before && IsBlank(before) && before.ModRevision == Current.ModRevision
                 ? before
                 : KeyVersion.Restored(s_blankKey, Current.ModRevision, 0, 0, ReadOnlyMemory<byte>.Empty, 0));
-
-        private static bool IsBlank(KeyVersion version) => ReferenceEquals(version.Key, s_blankKey);
 
         private bool MoveToSlot()
         {

@@ -16,10 +16,12 @@ internal sealed class KeyVersion : StoredValue
     [ThreadStatic]
     private static KeyVersion? s_unused;
 
-    private KeyVersion? _older;
+        private KeyVersion? _older;
 
-    /// <summary>Twice <see cref="ReplacedLength"/>, plus one for a lease. Another field would add eight bytes to each version.</summary>
-    private int _replaced = -2;
+    /// <summary>A field of a struct type would be aligned, and add eight bytes to each version.</summary>
+    private int _replacedCode;
+
+
 
     private KeyVersion() => Key = [];
 
@@ -59,13 +61,19 @@ internal sealed class KeyVersion : StoredValue
     /// <summary>Whether the key is live in the runs of the index that are older than this version's run.</summary>
     public bool CoversLive { get; set; }
 
-    /// <summary>The length of the value that this version replaced, or -1. A version from an index file does not know it.</summary>
-    public int ReplacedLength => _replaced >> 1;
+    /// <summary>Whether this version is a head, if it is the key's newest one in its run.</summary>
+    public bool IsHead => IsLive || CoversLive;
+
+    /// <summary>The version that this one replaced. In an index file, only a key's oldest version knows it.</summary>
+        public Replaced Replaced
+    {
+        get => new(_replacedCode);
+        set => _replacedCode = value.Code;
+    }
+
 
     /// <summary>The position in a series of keys in one tree, up to a limit. The index uses it to save searches.</summary>
     public byte SeriesLength { get; set; }
-
-    public bool ReplacedHasLease => (_replaced & 1) != 0;
 
     protected override int OwnerHash => ModRevision.GetHashCode() ^ (int)Crc32C.Append(0, Key);
 
@@ -92,8 +100,20 @@ internal sealed class KeyVersion : StoredValue
         new(key, revision, createRevision, version, value, lease);
 
     /// <summary>Links a restored version to its predecessor. Call this method before the version is visible to other threads.</summary>
-    public void LinkOlder(KeyVersion older) => (_older, CoversLive, _replaced) =
-        (older, older.CoversLive, (2 * (older.IsLive ? older.ValueLength : -1)) + (older.Lease != 0 ? 1 : 0));
+    public void LinkOlder(KeyVersion older)
+    {
+        _older = older;
+        CoversLive = older.CoversLive;
+        Replaced = Replaced.Of(older);
+    }
+
+    /// <summary>Makes this the oldest version of its run, above a live version. Call this before other threads can see it.</summary>
+    public void Cover(KeyVersion below)
+    {
+        _older = null;
+        CoversLive = true;
+        Replaced = Replaced.Of(below);
+    }
 
     /// <summary>Returns a copy that knows its predecessor in an older run.</summary>
     public KeyVersion WithOlder(KeyVersion older) => new(this, ModRevision, Version, Lease, older);

@@ -1,4 +1,5 @@
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
@@ -15,23 +16,36 @@ internal sealed class DeferredTrees
     /// <summary>After a read, nothing is deferred for this many versions. So steady readers rarely build a tree.</summary>
     private const int PauseVersions = 4 * MaxVersions;
 
+    /// <summary>The size of a leaf. Each added version can copy one.</summary>
+    private const int LeafBytes = 600;
+
     private Frozen _last;
     private long _pausedUntil;
+    private long _builtBytes;
     private bool _hasSeries;
     private volatile bool _wasRead;
+
+    /// <summary>An upper bound for the memory of the trees that readers have built lately. Any thread can read it.</summary>
+    public long BuiltBytes => Volatile.Read(ref _builtBytes);
 
     public void OnPutInSeries() => _hasSeries = true;
 
     /// <summary>Returns the tree of the history's last revision. If it is null, the caller must freeze the root.</summary>
     public Lazy<IndexNode>? TryDefer(IndexNode root, KeyHistory history, long versionsWritten)
     {
-        if (_wasRead) (_wasRead, _pausedUntil) = (false, versionsWritten + PauseVersions);
+        if (_wasRead)
+        {
+            _wasRead = false;
+            _pausedUntil = versionsWritten + PauseVersions;
+        }
 
+        var isPaused = versionsWritten < _pausedUntil;
+        if (!isPaused) Volatile.Write(ref _builtBytes, 0);
         var isComplete = history.Pending.Count == 0;
-        var isWorthwhile = _hasSeries && versionsWritten >= _pausedUntil && versionsWritten - _last.VersionsWritten <= MaxVersions;
+        var isWorthwhile = _hasSeries && !isPaused && versionsWritten - _last.VersionsWritten <= MaxVersions;
         if (isWorthwhile && isComplete && history == _last.History) return Defer(_last, history.Revision);
-
-        (_last, _hasSeries) = (isComplete ? new(root, history, history.Revision, versionsWritten) : default, false);
+        _last = isComplete ? new(root, history, history.Revision, versionsWritten) : default;
+        _hasSeries = false;
         return null;
     }
 
@@ -42,9 +56,13 @@ internal sealed class DeferredTrees
         _wasRead = true;
 
         // No node of the frozen tree has this edition, even if a revert has put an earlier reader's nodes into the index.
-        var (root, edition) = (start.Root, -revision);
-        for (var reader = start.History.ReadFrom(start.Revision + 1); reader.MoveNext() && reader.Current.ModRevision <= revision;)
+        var edition = -revision;
+        var root = start.Root;
+        var reader = start.History.ReadFrom(start.Revision + 1);
+        var versions = 0L;
+        for (; reader.MoveNext() && reader.Current.ModRevision <= revision; versions++)
             root = new TreeEdit(reader.Current.Key, revision, edition, RunSet.Empty) { Existing = reader.Current }.ApplyTo(root);
+        Interlocked.Add(ref _builtBytes, versions * LeafBytes);
         return root;
     }
 

@@ -1,11 +1,12 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>
-/// Reads the versions of keys. Requests know the index only through this interface and <see cref="IKeyIndex"/>.
+/// Reads the versions of keys. Ranges, puts, deletes and transactions use the index through this interface and <see cref="IKeyIndex"/>.
 /// </summary>
 /// <remarks>
 /// Results depend on the content alone, and not on where it is stored. The caller must not ask for a compacted revision. A method that
@@ -14,7 +15,7 @@ namespace ActorQuorum.StateMachine.Index;
 internal interface IKeyReader
 {
     /// <summary>The revision that selects the newest version of each key.</summary>
-    const long Newest = long.MaxValue;
+    const long Newest = IKeyRun.Newest;
 
     /// <summary>The number of keys that exist.</summary>
     int Live { get; }
@@ -71,6 +72,9 @@ internal interface IKeyIndex : IKeyReader
 
     /// <summary>Deletes the key that has this newest version.</summary>
     void Delete(KeyVersion current, long revision);
+
+    /// <summary>Deletes all keys of a range in constant room, if they are many. Otherwise it returns false, and changes nothing.</summary>
+    bool TryRemove(KeyInterval interval, long revision);
 
     /// <summary>Returns a view that no edit changes. Any thread can read it. No revision may be in progress.</summary>
     IKeyReader Freeze();

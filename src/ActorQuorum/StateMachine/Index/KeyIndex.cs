@@ -1,5 +1,9 @@
+using System.Collections.Immutable;
 using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
@@ -10,15 +14,22 @@ namespace ActorQuorum.StateMachine.Index;
 /// </summary>
 internal sealed class KeyIndex : IKeyIndex
 {
+    /// <summary>Fewer tombstones than this are cheaper than a removal, however many a transaction has written before.</summary>
+    private const int MinRemovalBytes = 4 << 10;
+
+    /// <summary>A span of a removal has at least one key for this many bytes of a block.</summary>
+    private const int BlockBytesPerSpanKey = 8;
+
     private readonly DeferredTrees _deferred = new();
     private IndexNode _root = new IndexLeaf(edition: 0);
     private long _edition;
     private int _live;
     private StoredBytes _treeBytes;
 
-    // A fork's origin, and the files for changes that do not fit into memory.
+    // A fork's origin, the limits for its removals, and whether its revision has left the tree.
     private KeyIndexRoot _parent;
-    private RunStack? _spill;
+    private ValueStoreOptions? _removals;
+    private bool _hasSealed;
 
     /// <summary>How far <see cref="DropBeforeOldest"/> has read the versions of revision <see cref="_oldest"/>.</summary>
     private KeyHistory.Reader _oldestReader;
@@ -29,12 +40,22 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     /// <summary>Creates an index from the output of <see cref="KeyIndexBuilder"/>, taking ownership of <paramref name="root"/>.</summary>
-    public KeyIndex(IndexNode root, int live, KeySizes sizes, KeyHistory history, LeaseTable leases) =>
-        (_root, _live, Sizes, History, Leases) = (root, live, sizes, history, leases);
+    public KeyIndex(IndexNode root, int live, KeySizes sizes, KeyHistory history, LeaseTable leases)
+    {
+        _root = root;
+        _live = live;
+        Sizes = sizes;
+        History = history;
+        Leases = leases;
+    }
 
     /// <summary>Creates an index whose keys are all in files.</summary>
-    public KeyIndex(RunSet files, KeySizes sizes, long measuredAt, KeyHistory history, LeaseTable leases) =>
-        (Older, _live, Sizes, MeasuredAt, History, Leases) = (files, files.NetKeys, sizes, measuredAt, history, leases);
+    public KeyIndex(RunSet files, KeySizes sizes, long measuredAt, KeyHistory history, LeaseTable leases)
+        : this(new IndexLeaf(edition: 0), files.NetKeys, sizes, history, leases)
+    {
+        Older = files;
+        MeasuredAt = measuredAt;
+    }
 
     /// <summary>The changes in the tree.</summary>
     public KeyHistory History { get; private set; } = new();
@@ -70,6 +91,9 @@ internal sealed class KeyIndex : IKeyIndex
 
     public int Live => _live;
 
+    /// <inheritdoc cref="DeferredTrees.BuiltBytes"/>
+    public long DeferredBytes => _deferred.BuiltBytes;
+
     public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => Current.TryFind(key, out found);
 
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) => Current.TryFind(key, revision, out found);
@@ -101,26 +125,30 @@ internal sealed class KeyIndex : IKeyIndex
 
     private void Revert(KeyIndexRoot frozen)
     {
-        (_root, _live, Leases, Sizes) = (frozen.Node, frozen.Live, frozen.Leases, frozen.Sizes);
-        (Older, _treeBytes, Journals) = (frozen.Older, frozen.TreeBytes, frozen.Journals);
+        TakeOver(frozen);
         History.Undo();
         while (Unwritten is [.., var last] && last.ModRevision > History.Revision) Unwritten.RemoveAt(Unwritten.Count - 1);
     }
 
     /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
-    /// <param name="spill">Takes the changes that do not fit into memory. One command can delete all keys.</param>
-    public KeyIndex Fork(RunStack? spill = null) => new(_root, _live, Sizes, new(), Leases)
+    /// <param name="removals">The limits for removals. Null gives each deleted key a tombstone.</param>
+    public KeyIndex Fork(ValueStoreOptions? removals = null)
     {
-        _edition = ++_edition, _treeBytes = _treeBytes, _parent = Current, _spill = spill, Older = Older, Journals = Journals,
-    };
+        _edition++;
+        return new(_root, _live, Sizes, new(), Leases)
+        {
+            _edition = _edition, _treeBytes = _treeBytes, _parent = Current, _removals = removals, Older = Older, Journals = Journals,
+        };
+    }
 
     /// <summary>Takes over the edits of a fork. They become the revision in progress.</summary>
     public void Adopt(KeyIndex fork)
     {
-        (_root, _live, _edition, Leases, Sizes) = (fork._root, fork._live, fork._edition, fork.Leases, fork.Sizes);
+        Invariant.Check(fork._parent.Node == _root && fork._parent.Older == Older, "the index has changed while a fork of it was in use");
+        TakeOver(fork.Current);
+        _edition = fork._edition;
         VersionsWritten += fork.VersionsWritten;
-        (Older, _treeBytes, Journals) = (fork.Older, fork._treeBytes, fork.Journals);
-        if (fork._spill is { HasFiles: true }) StartHistory(History.Revision + 1);
+        if (fork._hasSealed) StartHistory(History.Revision + 1);
         else History.AdoptPending(fork.History);
         Unwritten.AddRange(fork.Unwritten);
     }
@@ -135,10 +163,16 @@ internal sealed class KeyIndex : IKeyIndex
     public Memory<byte>[] AllocateValues(List<int> lengths)
     {
         var leaveTogether = HasFiles && (lengths.Min() >= Sizes.MinDiskBytes || lengths.Max() < Sizes.MinDiskBytes);
-        var shared = leaveTogether && lengths.Sum() is <= ushort.MaxValue and var sum ? new byte[sum] : null;
+        var sum = lengths.Sum();
+        var shared = leaveTogether && sum <= ushort.MaxValue ? new byte[sum] : null;
         var values = new Memory<byte>[lengths.Count];
-        for (var (i, start) = (0, 0); i < values.Length; start += lengths[i++])
+        var start = 0;
+        for (var i = 0; i < values.Length; i++)
+        {
             values[i] = shared?.AsMemory(start, lengths[i]) ?? new byte[lengths[i]];
+            start += lengths[i];
+        }
+
         return values;
     }
 
@@ -163,6 +197,11 @@ internal sealed class KeyIndex : IKeyIndex
 
     public void Delete(KeyVersion current, long revision) =>
         Apply(new(current.Key, revision, _edition, Older) { IsDelete = true, Previous = current });
+
+    public bool TryRemove(KeyInterval interval, long revision) => !interval.IsSingle && TryRemove(KeyRange.Of(interval), null, revision);
+
+    /// <summary>Like <see cref="TryRemove(KeyInterval, long)"/>, for the keys of a lease.</summary>
+    public bool TryRemove(Lease lease, long revision) => TryRemove(KeyRange.All, lease, revision);
 
     /// <summary>
     /// Removes the versions that are no longer visible at revision <paramref name="compacted"/> or later, and the keys that were deleted
@@ -195,7 +234,12 @@ internal sealed class KeyIndex : IKeyIndex
     /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
     public long DropBeforeOldest(long limit)
     {
-        if (_oldest != History.Oldest) (_oldest, _oldestReader) = (History.Oldest, History.ReadFrom(History.Oldest));
+        if (_oldest != History.Oldest)
+        {
+            _oldest = History.Oldest;
+            _oldestReader = History.ReadFrom(_oldest);
+        }
+
         var dropped = 0L;
         while (dropped < limit && _oldestReader.MoveNext() && _oldestReader.Current.ModRevision == _oldest)
         {
@@ -233,13 +277,18 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Turns the tree into an older run, and starts an empty one. No revision may be in progress.</summary>
     public void Seal()
     {
+        Invariant.Check(History.Pending.Count == 0, "a tree was sealed during a revision");
         if (_root.Count == 0) return;
         StartTree(Older.WithNewest(new MemoryRun(Current)));
         StartHistory(History.Revision);
     }
 
-    /// <summary>Replaces adjacent runs by the result of their merge, unless they belong to another index.</summary>
-    public void Replace(RunSet inputs, KeyFile merged) => Older = Older.Replace(inputs, merged);
+    /// <inheritdoc cref="RunSet.Replace"/>
+    public void Replace(ImmutableArray<ILayer> inputs, ImmutableArray<ILayer> outputs)
+    {
+        Older = Older.Replace(inputs, outputs);
+        Invariant.Check(_live == Older.NetKeys + _root.Counts.Net, $"the index counts {_live} keys, but its layers have another number");
+    }
 
     /// <summary>Stops counting the versions that were compacted in an earlier root.</summary>
     /// <param name="root">That root.</param>
@@ -247,28 +296,87 @@ internal sealed class KeyIndex : IKeyIndex
     public void SetMeasured(KeyIndexRoot root, StoredBytes history)
     {
         if (Older.IsEmpty || MeasuredAt != root.MeasuredAt || History.Oldest < root.Oldest) return;
-        (Sizes, MeasuredAt) = (Sizes.WithHistory(Sizes.History - root.Sizes.History + history), root.Oldest);
+        Sizes = Sizes.WithHistory(Sizes.History - root.Sizes.History + history);
+        MeasuredAt = root.Oldest;
     }
 
-    /// <summary>Ends the edits of a fork. Its revision is then wholly in memory, or wholly in files.</summary>
+    /// <summary>Ends the edits of a fork. Its revision is then wholly in the tree, or wholly in the older layers.</summary>
     public void CompleteFork()
     {
         History.SortPending();
-        if (_spill is { HasFiles: true } && History.Pending.Count > 0) Spill();
+        if (_hasSealed) SealRevision();
     }
 
-    private void Spill()
+    private void TakeOver(KeyIndexRoot root)
+    {
+        _root = root.Node;
+        _live = root.Live;
+        _treeBytes = root.TreeBytes;
+        Leases = root.Leases;
+        Sizes = root.Sizes;
+        Older = root.Older;
+        Journals = root.Journals;
+    }
+
+    private bool TryRemove(KeyRange keys, Lease? lease, long revision)
+    {
+        var leaseId = lease?.Id ?? 0;
+        if (_removals is null || !IsWorthRemoval(Current.Runs.ListLive(keys, leaseId), _removals.RemovalBytes)) return false;
+        var expectedKeys = lease?.KeyCount ?? Count(new(keys.From, keys.To ?? [0]));
+
+        // The deletes of one transaction share a removal, unless the transaction has changed one of their keys in between.
+        var earlier = lease is null && Older.All[0] is Removal { Lease: 0 } top && top.LastRevision == revision && !HasInTree(keys)
+            ? top
+            : null;
+        if (earlier is null) SealRevision();
+        var scan = new RemovalScan(revision, Sizes, _removals.BlockBytes / BlockBytesPerSpanKey);
+        foreach (var range in earlier?.FindGaps(keys) ?? [keys]) scan.Add(range, Older.ListLive(range, leaseId), expectedKeys);
+        Invariant.Check(scan.Count == expectedKeys, $"a delete has found {scan.Count} keys, but the index counts {expectedKeys}");
+
+        Older = earlier is null
+            ? Older.WithNewest(new Removal(revision, leaseId, [.. scan.Spans]))
+            : Older.From(1).WithNewest(earlier.With(scan.Spans));
+        _live -= scan.Count;
+        Sizes = scan.Sizes;
+        Leases = Leases.WithoutKeys(scan.KeysByLease);
+        if (scan.HasJournalKeys) Journals = new(Journals.Compacted, revision, revision);
+        return true;
+    }
+
+    /// <summary>What the fork has added so far counts too, so that many deletes together cannot fill the memory.</summary>
+    private bool IsWorthRemoval(IEnumerable<KeyVersion> keys, long removalBytes)
+    {
+        var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
+        var missingBytes = Math.Max(Math.Min(removalBytes, MinRemovalBytes), removalBytes - addedBytes);
+        foreach (var key in keys)
+        {
+            missingBytes -= KeySizes.MeasureTombstone(key.Key);
+            if (missingBytes <= 0) return true;
+        }
+
+        return false;
+    }
+
+    private bool HasInTree(KeyRange keys) =>
+         _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
+
+    /// <summary>Seals a fork's tree together with its revision in progress. The first such tree has the history of the origin.</summary>
+    private void SealRevision()
     {
         History.SortPending();
-        var tree = _spill!.HasFiles ? Current : Current with { History = _parent.History, Revision = _parent.Revision };
-        _spill.Add(new MemoryRun(tree, History.Pending), isNewest: true);
-        StartTree(new([.. _spill.Runs.All, .. _parent.Older.All]));
+        var tree = _hasSealed ? Current : Current with { History = _parent.History, Revision = _parent.Revision };
+        if (_root.Count > 0) StartTree(Older.WithNewest(new MemoryRun(tree, [.. History.Pending])));
         History.Undo();
-        Unwritten.Clear();
+        _hasSealed = true;
     }
 
-    private void StartTree(RunSet older) =>
-        (Older, _root, _treeBytes, Leases) = (older, new IndexLeaf(_edition), default, Leases.WithoutRecentKeys());
+    private void StartTree(RunSet older)
+    {
+        Older = older;
+        Leases = Leases.WithoutRecentKeys();
+        _root = new IndexLeaf(_edition);
+        _treeBytes = default;
+    }
 
     private void StartHistory(long revision) => History = new([], revision, History.Oldest) { Start = revision, Gaps = History.Gaps };
 
@@ -286,7 +394,6 @@ internal sealed class KeyIndex : IKeyIndex
             Journals = new(Journals.Compacted, added.ModRevision, edit.IsDelete ? added.ModRevision : Journals.LastDelete);
         var leaseBefore = edit.Previous?.Lease ?? 0;
         if (leaseBefore != added.Lease) Leases = Leases.Move(added.Key, leaseBefore, added.Lease);
-        if (_spill is not null && _treeBytes.Keys - (_spill.HasFiles ? 0 : _parent.TreeBytes.Keys) > _spill.RunBytes) Spill();
         return edit.Previous;
     }
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
@@ -37,7 +38,8 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
     {
         // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
         // If a key has several versions in one revision, only the newest counts.
-        var (root, changes) = (BuildTree(), new List<KeyVersion>());
+        var root = BuildTree();
+        List<KeyVersion> changes = [];
         foreach (var newest in root.List(from: default, onlyHeads: false))
             for (var version = newest; version?.ModRevision >= compacted; version = version.At(version.ModRevision - 1))
                 changes.Add(version);

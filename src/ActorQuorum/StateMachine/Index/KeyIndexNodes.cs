@@ -84,10 +84,13 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
     public int IndexOf(ReadOnlySpan<byte> key)
     {
         var tag = GetTag(key);
-        for (var at = 0; Tags[at..].IndexOf(tag) is >= 0 and var skipped; at++)
-            if (key.SequenceEqual(_slots[at += skipped].Key))
-                return at;
-        return -1;
+        for (var at = 0; ; at++)
+        {
+            var skipped = Tags[at..].IndexOf(tag);
+            if (skipped < 0) return -1;
+            at += skipped;
+            if (key.SequenceEqual(_slots[at].Key)) return at;
+        }
     }
 
     /// <summary>Returns the slot of <paramref name="key"/>, or the bitwise complement of the slot where it would be inserted.</summary>

@@ -1,11 +1,15 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
 /// <summary>The root of the key index, used to find, count and scan keys.</summary>
-/// <remarks>Once frozen, a root never changes, so any thread can read it.</remarks>
+/// <remarks>
+/// The answers of a frozen root never change, so any thread can read it. Its nodes can: a later put can appear in a leaf
+/// (<see cref="HidesLaterPuts"/>), and the first reader can build the tree (<see cref="Deferred"/>).
+/// </remarks>
 /// <param name="Node">The root node.</param>
 /// <param name="Live">The number of live keys.</param>
 /// <param name="Leases">The leases and their keys.</param>
@@ -47,7 +51,29 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>Whether later puts can appear in the tree.</summary>
     public bool HidesLaterPuts { get; init; }
 
-    private RunSet Runs => Older.WithNewest(new MemoryRun(this));
+    /// <summary>The older layers have all changes up to this revision, and the tree has the later ones.</summary>
+    public long LayersRevision => TreeBytes == default ? Revision : History.Start;
+
+    /// <summary>About the most room that writing the trees to index files takes.</summary>
+    public long UnwrittenBytes
+    {
+        get
+        {
+            var sizeBytes = History.WrittenBytes;
+            foreach (var layer in Older.HasTrees ? Older.All : []) sizeBytes += (layer as MemoryRun)?.History.WrittenBytes ?? 0;
+            return sizeBytes;
+        }
+    }
+
+    /// <summary>The memory of the changes that have arrived since the oldest unwritten tree was sealed. Zero without such a tree.</summary>
+    public long WaitingBytes =>
+        Older.HasTrees ? TreeBytes.Keys + Older.MemoryBytes - Older.All.Last(static layer => layer is MemoryRun).Bytes.Keys : 0;
+
+    /// <summary>The room that the keys take on a disk: in these files, or in a transfer to another member if that is more.</summary>
+    public long StoredKeyBytes => Math.Max(Older.UsedBytes + UnwrittenBytes, KeySizes.ToWrittenBytes(Sizes.TotalBytes, Live));
+
+    /// <summary>The tree and all layers below it.</summary>
+    public RunSet Runs => Older.WithNewest(new MemoryRun(this));
 
     public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(See(Node.Find(key)) ?? Older.Found.Find(key), out found);
 
@@ -73,7 +99,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         var count = Count(interval);
         if (Revision - revision > count) return null;
         var allowed = count;
-        foreach (var change in Runs.Changes(revision + 1))
+        foreach (var change in Runs.Changes(revision + 1, KeyRange.Of(interval)))
         {
             if (allowed-- == 0) return null;
             if (change.NetKeys != 0 && interval.Contains(change.Key)) count -= change.NetKeys;
@@ -82,28 +108,28 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         return count;
     }
 
-    public LiveKeys Scan(KeyInterval interval, long revision = Newest) =>
-        !HasFiles ? new(this, interval, revision)
-        : interval.IsSingle ? new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : [])
-        : new(revision == Newest ? Runs.ScanNewest(interval) : Runs.ScanAt(interval, revision));
+    public LiveKeys Scan(KeyInterval interval, long revision = Newest)
+    {
+        if (Older.IsEmpty) return new(this, interval, revision);
+        if (interval.IsSingle) return new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : []);
+        var keys = KeyRange.Of(interval);
+        return new(revision == Newest ? Runs.ScanNewest(keys) : Runs.ScanAt(keys, revision));
+    }
 
-    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) =>
-        HasFiles ? Runs.Versions(from, revision) : new MemoryRun(this).Versions(from, revision);
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) => Runs.Versions(from, revision);
 
     /// <summary>Lists the newest versions of a lease's keys, in key order.</summary>
-    public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null) =>
-        lease.KeyCount == 0 ? [] : Runs.CheckLeaseKeys(lease.Id, from ?? []).OfType<KeyVersion>().Take(lease.KeyCount);
+    public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null)
+    {
+        var layers = Leases.HasOnlyRecent(lease) ? new([new MemoryRun(this)]) : Runs;
+        return layers.ListLive(new(from ?? [], null), lease.Id).Take(lease.KeyCount);
+    }
 
     public byte[]? FindLeaseKey(Lease lease, byte[] from) =>
-        HasFiles ? GetLeaseKeys(lease, from).FirstOrDefault()?.Key : Leases.ListRecent(lease.Id, from).FirstOrDefault().Key;
+        Leases.HasOnlyRecent(lease) ? Leases.ListRecent(lease.Id, from).FirstOrDefault() : GetLeaseKeys(lease, from).FirstOrDefault()?.Key;
 
     /// <summary>Returns the size of the history after <see cref="Oldest"/>. It depends only on the content of the store.</summary>
-    public StoredBytes MeasureHistory()
-    {
-        StoredBytes sum = default;
-        foreach (var run in Runs.All) sum += run.MeasureHistory(Oldest);
-        return sum;
-    }
+    public StoredBytes MeasureHistory() => Runs.MeasureHistory(Oldest);
 
     private static bool IsFound(KeyVersion? version, out IndexSlot found)
     {

@@ -15,7 +15,7 @@ internal static class KeyRemoval
     /// <summary>Removes the key of a tombstone. Returns false if the key has since been re-created.</summary>
     public static bool TryRemove(ref IndexNode root, KeyVersion tombstone, long edition)
     {
-        if (!IsNewest(root, tombstone))
+        if (!ReferenceEquals(root.Find(tombstone.Key), tombstone))
         {
             return false;
         }
@@ -27,19 +27,6 @@ internal static class KeyRemoval
         }
 
         return true;
-    }
-
-    private static bool IsNewest(IndexNode node, KeyVersion tombstone)
-    {
-        var key = tombstone.Key;
-        while (node is IndexBranch branch)
-        {
-            node = branch.Children[branch.Search(key)].Node;
-        }
-
-        var leaf = (IndexLeaf)node;
-        var at = leaf.Search(key);
-        return at >= 0 && ReferenceEquals(leaf.Slots[at].Newest, tombstone);
     }
 
     private static IndexNode Remove(IndexNode node, ReadOnlySpan<byte> key, long edition)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Core;
 using KeysByLease = System.Collections.Immutable.ImmutableSortedDictionary<long, System.Collections.Immutable.ImmutableSortedSet<byte[]>>;
 
 namespace ActorQuorum.StateMachine.Index;
@@ -30,7 +31,11 @@ internal sealed class LeaseTable
     /// <summary>The keys that were attached in the index's tree. Older runs list the others.</summary>
     private readonly KeysByLease _recent;
 
-    private LeaseTable(ImmutableSortedDictionary<long, Lease> leases, KeysByLease recent) => (_leases, _recent) = (leases, recent);
+    private LeaseTable(ImmutableSortedDictionary<long, Lease> leases, KeysByLease recent)
+    {
+        _leases = leases;
+        _recent = recent;
+    }
 
     public static LeaseTable Empty { get; } = new(ImmutableSortedDictionary<long, Lease>.Empty, KeysByLease.Empty);
 
@@ -43,13 +48,29 @@ internal sealed class LeaseTable
         leases.ToImmutableSortedDictionary(lease => lease.Id, lease => lease),
         recentKeys.ToImmutableSortedDictionary(lease => lease.Key, lease => lease.Value.ToImmutableSortedSet(KeyOrder.Instance)));
 
-    /// <summary>Lists the recent keys of one lease from a key on, or those of all leases if the id is zero.</summary>
-    public IEnumerable<LeaseKey> ListRecent(long id, byte[] from)
+    /// <summary>Lists the recent keys of a lease, from a key on.</summary>
+    public IEnumerable<byte[]> ListRecent(long id, byte[] from)
     {
-        if (id == 0) return _recent.SelectMany(lease => lease.Value.Select(key => new LeaseKey(lease.Key, key)));
         var keys = _recent.GetValueOrDefault(id, s_noKeys);
-        var first = keys.IndexOf(from) is var at && at < 0 ? ~at : at;
-        return Enumerable.Range(first, keys.Count - first).Select(next => new LeaseKey(id, keys[next]));
+        var at = keys.IndexOf(from);
+        var first = at < 0 ? ~at : at;
+        return Enumerable.Range(first, keys.Count - first).Select(next => keys[next]);
+    }
+
+    /// <summary>Whether the older runs have none of a lease's keys.</summary>
+    public bool HasOnlyRecent(Lease lease) => _recent.GetValueOrDefault(lease.Id, s_noKeys).Count == lease.KeyCount;
+
+    /// <summary>Lowers the counts of leases by the keys that they have lost in the older runs.</summary>
+    public LeaseTable WithoutKeys(IReadOnlyDictionary<long, int> keysByLease)
+    {
+        var leases = _leases.ToBuilder();
+        foreach (var (id, count) in keysByLease)
+        {
+            Invariant.Check(Find(id)?.KeyCount >= count, $"a delete takes {count} keys from lease {id}, which has fewer");
+            leases[id] = leases[id] with { KeyCount = leases[id].KeyCount - count };
+        }
+
+        return new(leases.ToImmutable(), _recent);
     }
 
     public LeaseTable WithoutRecentKeys() => new(_leases, KeysByLease.Empty);

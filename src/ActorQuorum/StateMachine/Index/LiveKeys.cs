@@ -23,7 +23,11 @@ internal ref struct LiveKeys
     private KeyVersion? _found;
 
     /// <summary>Wraps a scan of several runs, in which null stands for a skipped version.</summary>
-    public LiveKeys(IEnumerable<KeyVersion?> merged) => (_merged, _leaf) = (merged.GetEnumerator(), null!);
+    public LiveKeys(IEnumerable<KeyVersion?> merged)
+    {
+        _merged = merged.GetEnumerator();
+        _leaf = null!;
+    }
 
     public LiveKeys(KeyIndexRoot root, KeyInterval interval, long revision)
     {
@@ -57,9 +61,13 @@ internal ref struct LiveKeys
     public bool MoveNext()
     {
         if (_merged is null) return MoveInTree();
-        for (; _merged.MoveNext(); SkippedVersions++)
-            if ((_found = _merged.Current) is not null)
-                return true;
+        while (_merged.MoveNext())
+        {
+            _found = _merged.Current;
+            if (_found is not null) return true;
+            SkippedVersions++;
+        }
+
         return false;
     }
 

@@ -14,11 +14,16 @@ internal readonly record struct Quota(long LimitBytes, long SizeBytes, long KeyB
 
     private long HighWaterBytes => LimitBytes - (LimitBytes / 4);
 
-    /// <summary>Returns the bytes of history that a compaction should keep, or null if none is needed or it would be useless.</summary>
-    public long? FindHistoryToKeep() =>
-        !IsNear || KeyBytes - LatestBytes < LimitBytes / MinGainDivisor ? null
+    /// <summary>The share of the history that a compaction should keep. It is 1 if none is needed, or if it would be useless.</summary>
+    public double ShareToKeep
+    {
+        get
+        {
+            var historyBytes = KeyBytes - LatestBytes;
+            if (!IsNear || historyBytes < Math.Max(1, LimitBytes / MinGainDivisor)) return 1;
 
-        // Puts are refused once the quota is reached, so in that case keep no history at all.
-        : SizeBytes >= LimitBytes ? 0
-        : Math.Max(0, HighWaterBytes - LatestBytes) / 2;
+            // Puts are refused once the quota is reached, so in that case keep no history at all.
+            return SizeBytes >= LimitBytes ? 0 : Math.Clamp((HighWaterBytes - LatestBytes) / 2.0 / historyBytes, 0, 1);
+        }
+    }
 }

@@ -1,4 +1,6 @@
+using ActorQuorum.Core;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Index;
 
@@ -64,9 +66,10 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
 
     private bool TryOverwrite(IndexNode node)
     {
-        while (node is IndexBranch branch) node = branch.Children[branch.Search(_key)].Node;
-        var leaf = (IndexLeaf)node;
-        if (leaf.IndexOf(_key) is not (>= 0 and var at) || leaf.Slots[at].Newest is not { IsLive: true } current) return false;
+        var leaf = node.FindLeaf(_key);
+        var at = leaf.IndexOf(_key);
+        if (at < 0 || !leaf.Slots[at].Newest.IsLive) return false;
+        var current = leaf.Slots[at].Newest;
         var added = CreateVersion(current.Key, current);
         Volatile.WriteBarrier();
         leaf.Slots[at].Newest = added;
@@ -162,27 +165,27 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     {
         var prefix = _key[..PrefixLength];
         if (!before.Key.AsSpan().StartsWith(prefix)) return 0;
-        if (before.Newest.SeriesLength + 1 is var length and not ProvenLength) return Math.Min(length, ProvenLength);
-        var end = prefix.TrimEnd(byte.MaxValue).ToArray();
-        end[^1]++;
-        return older.CountBelow(_key) == older.CountBelow(end) ? ProvenLength : 0;
+        var length = before.Newest.SeriesLength + 1;
+        if (length != ProvenLength) return Math.Min(length, ProvenLength);
+        var hasLaterKey = older.CountBelow(_key) < older.CountBelow(KeyRange.AfterPrefix(prefix));
+        return hasLaterKey ? 0 : ProvenLength;
     }
 
+    /// <param name="storedKey">The array that all versions of the key share.</param>
+    /// <param name="inTree">The key's newest version in this tree, or null.</param>
+    /// <param name="isNew">Whether the older runs are known to lack the key.</param>
     private KeyVersion CreateVersion(byte[] storedKey, KeyVersion? inTree, bool isNew = false)
     {
         if (Existing is not null) return Count(Existing, inTree);
+        if (inTree is not null) Previous = inTree;
+        else if (Previous is null && !isNew) Previous = older.FindLive(storedKey);
+        Invariant.Check(Previous is null || Previous.ModRevision <= revision, $"a key has a version after revision {revision} already");
+        Invariant.Check(!(IsDelete || KeepsValue) || Previous is { IsLive: true }, "a key that does not exist was deleted or kept");
 
-        Previous = inTree ?? Previous ?? (isNew ? null : older.FindLive(storedKey));
-        if (IsDelete && Previous is not { IsLive: true }) throw new InvalidOperationException("Only a live key can be deleted.");
-        Added = IsDelete ? KeyVersion.Tombstone(storedKey, Previous!, revision)
-            : KeepsValue ? KeyVersion.KeepValue(Previous!, revision, Lease)
-            : KeyVersion.Put(storedKey, Previous, revision, Value, Lease, MinVersion, SharesArray);
-        if (inTree is null && Previous is not null)
-        {
-            Added.DropOlder();
-            Added.CoversLive = true;
-        }
-
+        if (IsDelete) Added = KeyVersion.Tombstone(storedKey, Previous!, revision);
+        else if (KeepsValue) Added = KeyVersion.KeepValue(Previous!, revision, Lease);
+        else Added = KeyVersion.Put(storedKey, Previous, revision, Value, Lease, MinVersion, SharesArray);
+        if (inTree is null && Previous is not null) Added.Cover(Previous);
         return Count(Added, inTree);
     }
 

@@ -41,6 +41,7 @@ internal static class KeyValueEdits
             return null;
         }
 
+        if (index.TryRemove(fields.Interval, revision)) return answer;
         foreach (var key in FindKeys(index, fields.Interval)) index.Delete(key, revision);
         return answer;
     }

@@ -73,7 +73,7 @@ internal sealed class Watch : IDisposable
         if (_wasCompacted) return WatchState.Compacted;
         var (source, start, initialCount) = (_hub.Source, Next, changes.Count);
         var history = source.History;
-        using var reader = new ChangeReader(source, start, Options);
+        using var reader = new ChangeReader(source, start, Options, _hub.Published);
 
         // The client may know changes that are lost. Check after creating the reader, which must not get past an unnoticed gap.
         if (history.Gaps.Contains(_from)) return WatchState.Compacted;
@@ -136,7 +136,7 @@ internal sealed class Watch : IDisposable
     {
         var source = _hub.Source;
         using var files = source.Older.Pin();
-        using var reader = new ChangeReader(source, revision, Options);
+        using var reader = new ChangeReader(source, revision, Options, _hub.Published);
         while (reader.MoveNext() && reader.Revision == revision)
         {
             var last = reader.Load(out var first);

@@ -2,6 +2,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.StateMachine.Watches;
 
@@ -14,7 +15,7 @@ internal sealed record WatchSource(KeyHistory History, CompactedRevision Compact
     public KeyHistory? FindHistory(long revision) => revision > History.Start ? History : FindSealed(revision);
 
     private KeyHistory? FindSealed(long revision) =>
-        Older.All.OfType<MemoryRun>().FirstOrDefault(run => run.History.Start < revision && revision <= run.LastRevision)?.History;
+        Older.All.OfType<MemoryRun>().FirstOrDefault(run => run.History.Start < revision && revision <= run.History.Revision)?.History;
 }
 
 /// <summary>
@@ -53,6 +54,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
     public WatchSource Source => _source;
+
+    /// <summary>The keys of the published state. A watch that is behind searches them.</summary>
+    public IKeyReader? Published { get; set; }
 
     public bool IsStopped => _isStopped;
 

@@ -10,25 +10,25 @@ public sealed class NodeLeaseTests
     private readonly NodeRig _node = new();
 
     [Fact]
-    public void A_keep_alive_is_answered_when_the_leadership_is_confirmed_and_the_state_is_applied()
+    public void A_keep_alive_is_answered_when_the_leadership_is_confirmed_however_long_applying_takes()
     {
         BecomeLeaderWithLease();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.TakeReadIds().ShouldBe([request.Id]);
-        _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
-        _node.AwaitedIndexes.ShouldBe([9]);
         reply.Answers.ShouldBeEmpty();
-        _node.Apply(9);
+        _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
         reply.Answers.ShouldBe(["answered"]);
         LeaseAnswers.Read(reply.Result!.Payload).TtlSeconds.ShouldBe(5);
     }
 
     [Fact]
-    public void A_keep_alive_fails_if_a_former_leader_has_revoked_the_lease()
+    public void A_keep_alive_waits_for_a_revoke_that_is_in_the_log()
     {
         BecomeLeaderWithLease();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
+        _node.Ask(RequestKind.Command, LeaseRequests.Revoke(Lease), timeout: null);
         _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
+        reply.Answers.ShouldBeEmpty();
         _node.Apply(9, new(false, [new(LeaseChangeKind.Removed, Lease, 5)]));
         reply.Result!.Error.ShouldBe("etcdserver: requested lease not found");
     }

@@ -1,6 +1,6 @@
 using ActorQuorum.StateMachine.History;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>The space that the keys in an index take, maintained with each edit. Keys in files count as if in memory.</summary>
 /// <param name="TotalBytes">The memory for all keys and all their versions.</param>
@@ -19,6 +19,9 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     private const int ArrayBytes = 14;
 
     private const int LeasedKeyBytes = 70;
+
+    /// <summary>The most that a version usually takes in a file or a transfer, besides its key and its value.</summary>
+    private const int RowBytes = 32;
 
     /// <summary>Values of this size or more belong on the disk. Zero if all values stay in memory.</summary>
     public int MinDiskBytes { get; init; }
@@ -40,12 +43,21 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     public StoredBytes Measure(KeyVersion version, bool withKey) =>
         new(GetSize(version) + (withKey ? GetSize(version.Key) : 0), GetDiskSize(version));
 
+    public static long MeasureTombstone(byte[] key) => GetSize(key) + VersionBytes + ArrayBytes;
+
+    /// <summary>Returns about the room for keys with one version each, without the objects that hold them in memory.</summary>
+    public static long ToWrittenBytes(long sizeBytes, long keys) => sizeBytes - (keys * (KeyBytes + VersionBytes + ArrayBytes - RowBytes));
+
     /// <summary>Returns what a change adds to <see cref="History"/>: the version that it replaces, and a tombstone with its key.</summary>
-    public StoredBytes MeasureHistory(KeyVersion change) =>
-        (change.IsLive ? default : Measure(change, withKey: true))
-        + (change.ReplacedLength is >= 0 and var length
-            ? new StoredBytes(GetSize(length, change.ReplacedHasLease), BelongsOnDisk(length) ? length : 0)
-            : default);
+    /// <remarks>The sums in a file suit only one compacted revision. The journals' history is short, so it does not count.</remarks>
+    public StoredBytes MeasureHistory(KeyVersion change, Replaced replaced)
+    {
+        if (Horizon.IsJournal(change.Key)) return default;
+        var tombstone = change.IsLive ? default : Measure(change, withKey: true);
+        if (!replaced.IsLive) return tombstone;
+        var length = replaced.ValueLength;
+        return tombstone + new StoredBytes(GetSize(length, replaced.HasLease), BelongsOnDisk(length) ? length : 0);
+    }
 
     /// <summary>Adds the size of a new version. <paramref name="previous"/> is null if the key is new to the index.</summary>
     public KeySizes With(KeyVersion version, KeyVersion? previous) => this with
@@ -59,10 +71,9 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     /// <summary>Subtracts the sizes of a version's predecessors. Call this method before unlinking them.</summary>
     public KeySizes WithoutOlderThan(KeyVersion version)
     {
-        var (totalBytes, diskBytes) = (TotalBytes, DiskBytes);
-        for (var older = version.Older; older is not null; older = older.Older)
-            (totalBytes, diskBytes) = (totalBytes - Measure(older, withKey: !older.IsLive).Keys, diskBytes - GetDiskSize(older));
-        return this with { TotalBytes = totalBytes, DiskBytes = diskBytes };
+        StoredBytes dropped = default;
+        for (var older = version.Older; older is not null; older = older.Older) dropped += Measure(older, withKey: !older.IsLive);
+        return this with { TotalBytes = TotalBytes - dropped.Keys, DiskBytes = DiskBytes - dropped.Values };
     }
 
     /// <summary>Subtracts the size of a removed key whose only remaining version is a tombstone.</summary>

@@ -4,16 +4,17 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Actors.Values;
+namespace ActorQuorum.Actors.Indexes;
 
 /// <summary>
-/// Verifies the index files once per <c>storage.check-interval</c>, and gets a damaged index replaced. Members have different files, so
-/// the repair is a whole snapshot from the leader. The node keeps its log and its vote.
+/// Verifies the index files once per <c>storage.check-interval</c>, and reports damage. If <see cref="IndexRepairer"/> cannot repair it,
+/// it asks the leader for a whole snapshot. The node keeps its log and its vote.
 /// </summary>
-internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values)
+internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexRepairer repairer)
 {
     /// <summary>How often a damaged file is read again, because the cause may have gone.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(5);
@@ -29,13 +30,20 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
     private int _handOvers;
     private bool _isBusy;
 
+    private string Description => $"The key index of {node.Name} is damaged. Requests that need the damaged part fail.";
+
     public void Continue(bool isReceivingSnapshot)
     {
         var runs = node.View.State.View.Index.Older;
-        if (runs.Damaged != _shown) Show(runs.Damaged);
+        var damaged = runs.Damaged;
+        if (damaged != _shown) Log(damaged);
+        _shown = damaged;
+        node.View.NeedsWholeIndex = damaged is not null && repairer.HasGivenUp;
+        if (damaged is null) node.View.Problems.Clear(ProblemKind.DamagedIndex);
+        else node.View.Problems.Set(new(ProblemKind.DamagedIndex, Description, GetRemedy()));
         if (_isBusy || runs.IsEmpty) return;
         if (_shown is not null && isReceivingSnapshot) _nextAsk = context.Now + s_askPause;
-        if (_shown is not null && context.Now >= _nextAsk) AskForSnapshot();
+        if (node.View.NeedsWholeIndex && context.Now >= _nextAsk) AskForSnapshot();
         var isDue = context.Now - _lastCheck >= node.Options.Log.CheckInterval;
         if (_pieces is null && (isDue || (_shown is not null && context.Now - _idleSince >= s_retryPause))) Begin(runs, isDue);
         if (_pieces is not null && _rate.HasCapacity(context.Now)) Step(_pieces);
@@ -49,11 +57,14 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
 
     private void Step(IEnumerator<int?> pieces)
     {
-        (_isBusy, var hasRead) = (true, false);
+        _isBusy = true;
+        var hasRead = false;
         disk.Run(() => hasRead = pieces.MoveNext(), () =>
         {
             if (hasRead) _rate.Spend(pieces.Current ?? 0);
-            (_isBusy, _idleSince, _pieces) = (false, context.Now, hasRead ? pieces : null);
+            else _pieces = null;
+            _isBusy = false;
+            _idleSince = context.Now;
         });
     }
 
@@ -73,23 +84,26 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
         if (intact.Count > 0) context.Election.Tell(new HandOver(intact[_handOvers++ % intact.Count]));
     }
 
-    private void Show(ValueFile? damaged)
+    private string GetRemedy()
     {
-        if ((_shown = damaged) is null)
+        var others = node.View.Members.Select(member => member.Id).Where(id => id != node.Self).ToList();
+        if (others.Count == 0) return "It is the only member, so restore a backup, and check the disk.";
+        return repairer.HasGivenUp && others.TrueForAll(node.ReportsDamagedIndex)
+            ? "All members have a damaged index, and none can supply the damaged keys. Restore a backup, and check the disks."
+            : "It gets the damaged keys from another member. Check the disk, and start any member that is down.";
+    }
+
+    private void Log(ValueFile? damaged)
+    {
+        if (damaged is null)
         {
-            node.View.Problems.Clear(ProblemKind.DamagedIndex);
             node.StorageLogger.LogInformation("The key index of {Node} is intact again.", node.Name);
             return;
         }
 
-        var remedy = node.View.Members.Count > 1
-            ? "It replaces its state with a snapshot from an intact member. Check the disk, and start any member that is down."
-            : "It is the only member, so restore a backup, and check the disk.";
-        node.View.Problems.Set(new(
-            ProblemKind.DamagedIndex, $"The key index of {node.Name} is damaged. Requests that need the damaged part fail.", remedy));
         node.StorageLogger.LogError(
             "The key index of {Node} is damaged: {Path} {Cause}. {Remedy}",
-            node.Name, values.Files.GetPath(damaged!.Number),
-            damaged.IsBeyondHealing ? "refers to too many damaged values" : "is missing, or does not have the expected bytes", remedy);
+            node.Name, values.Files.GetPath(damaged.Number),
+            damaged.IsBeyondHealing ? "refers to too many damaged values" : "is missing, or does not have the expected bytes", GetRemedy());
     }
 }

@@ -1,7 +1,9 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
 /// Empties the value files that have the most garbage. A first scan of the index measures what is still used in each file, and a second
@@ -93,16 +95,24 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
         var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
         freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
-        var (roomBytes, isFirst) = (Math.Min(limit, freeBytes / 2), true);
+        var roomBytes = Math.Min(limit, freeBytes / 2);
+        var isFirst = true;
         foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
         {
             var isWanted = GetUsedShare(file) <= (IsUrgent ? MaxUsedShareIfUrgent : MaxUsedShare) || file.SizeBytes < mergesBelowBytes;
             var fits = _usedBytes[file.Number] <= (IsUrgent && isFirst ? freeBytes : roomBytes);
-            if (isWanted && fits) (roomBytes, isFirst) = (roomBytes - _usedBytes[file.Number], false);
-            else _files.Remove(file.Number);
+            if (!isWanted || !fits)
+            {
+                _files.Remove(file.Number);
+                continue;
+            }
+
+            roomBytes -= _usedBytes[file.Number];
+            isFirst = false;
         }
 
-        (_scan, _isMoving) = (new(), true);
+        _scan = new();
+        _isMoving = true;
     }
 
     private double GetUsedShare(ValueFile file) => (double)_usedBytes[file.Number] / Math.Max(1, file.SizeBytes);
@@ -129,7 +139,8 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         foreach (var file in files)
         {
             file.State = ValueFileState.Retired;
-            (RetiredFiles, RetiredBytes) = (RetiredFiles + 1, RetiredBytes + file.SizeBytes);
+            RetiredFiles++;
+            RetiredBytes += file.SizeBytes;
             _files!.Remove(file.Number);
         }
     }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
+using ActorQuorum.StateMachine.Index;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
 /// Carries the results of background work to the thread that edits the index. None of them changes what a read returns. They take effect
@@ -16,8 +17,9 @@ internal sealed class IndexChanges
     /// <summary>Any thread can call this.</summary>
     public void Add(Action<KeyIndex> edit, Action? published = null) => _waiting.Enqueue((edit, published));
 
-    /// <summary>Takes over a complete merge.</summary>
-    public void Add(RunMerge merge) => Add(index => index.Replace(merge.Inputs, merge.Result!), merge.Dispose);
+    /// <summary>Takes over a complete step, and disposes it once it is published.</summary>
+    public void Add(MergeStep step, Action? published = null) =>
+        Add(index => index.Replace(step.Inputs, step.Outputs!.Value), step.Dispose + published);
 
     public void ApplyTo(KeyIndex index)
     {

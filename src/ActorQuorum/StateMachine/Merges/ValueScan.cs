@@ -1,7 +1,8 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Merges;
 
 /// <summary>
 /// Visits the values on the disk in steps, in key order. Each step can use a newer index, so that a slow scan keeps no old view in
@@ -24,8 +25,14 @@ internal sealed class ValueScan
     {
         using var versions = ListRest(index).GetEnumerator();
         var spent = 0L;
-        while (spent < budgetBytes && !(IsFinished = !versions.MoveNext()))
-            spent += VersionBytes + ((_last = versions.Current).Reference is { } reference ? visit(_last, reference) : 0);
+        while (spent < budgetBytes)
+        {
+            IsFinished = !versions.MoveNext();
+            if (IsFinished) break;
+            _last = versions.Current;
+            spent += VersionBytes + (_last.Reference is { } reference ? visit(_last, reference) : 0);
+        }
+
         if (_last is not null) NextKey = [.. _last.Key, 0];
         return spent;
     }

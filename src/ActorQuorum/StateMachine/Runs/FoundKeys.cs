@@ -3,7 +3,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.History;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
 /// Caches the keys that a small store finds in its index files. A store with few keys still has files if its history is long.
@@ -31,12 +31,13 @@ internal sealed class FoundKeys
     public FoundKeys(RunSet runs)
     {
         // A tree that waits to be written has values that still move.
-        var cacheBytes = runs.IsEmpty || runs.Files.Length < runs.All.Length ? 0 : runs.Files[0].Store.Options.CacheBytes;
-        (_runs, _keys) = (runs, runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0);
+        var cacheBytes = runs.HasTrees || runs.Files.IsEmpty ? 0 : runs.Files[0].Store.Options.CacheBytes;
+        _runs = runs;
+        _keys = runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0;
     }
 
-    /// <summary>The memory when all keys have been found.</summary>
-    public long MaxBytes => _slots is null ? 0 : (long)_keys * BytesPerKey;
+    /// <summary>The memory when all keys have been found. It counts from the start, because any read can fill the cache.</summary>
+    public long MaxBytes => (long)_keys * BytesPerKey;
 
     /// <summary>Gives the same result as <see cref="RunSet.FindLive"/>.</summary>
     public KeyVersion? Find(ReadOnlySpan<byte> key)

@@ -1,0 +1,54 @@
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors;
+
+internal enum UpkeepWork
+{
+    Snapshot,
+    Merge,
+}
+
+/// <summary>Keeps <see cref="ProblemKind.UpkeepBlocked"/> up to date. Only the UpkeepActor uses it.</summary>
+internal sealed class BlockedUpkeep(ActorHost context, Replica node)
+{
+    private const string Remedy = "Remove other files from the disk or enlarge it, or delete keys and compact.";
+
+    /// <summary>Work often fails once, and succeeds after the next snapshot has freed some files.</summary>
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
+
+    private readonly SortedDictionary<UpkeepWork, (TimeSpan Since, string Reason)> _blocked = [];
+
+    private bool IsShown => node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+
+    /// <summary>Call this each time that the work fails for lack of room.</summary>
+    public void Report(UpkeepWork work, string reason)
+    {
+        var since = _blocked.TryGetValue(work, out var earlier) ? earlier.Since : context.Now;
+        _blocked[work] = (since, reason);
+        Show();
+    }
+
+    /// <summary>Call this when the work has succeeded, or is no longer needed.</summary>
+    public void Clear(UpkeepWork work)
+    {
+        if (_blocked.Remove(work)) Show();
+    }
+
+    private void Show()
+    {
+        foreach (var (work, (since, reason)) in _blocked)
+        {
+            if (context.Now - since < s_patience) continue;
+            var what = work == UpkeepWork.Merge ? "merge its index files or free their garbage" : "take a snapshot";
+            var description = $"{node.Name} cannot {what}: {reason}.";
+            if (!IsShown) node.StorageLogger.LogError("{Description} {Remedy}", description, Remedy);
+            node.View.Problems.Set(new(ProblemKind.UpkeepBlocked, description, Remedy));
+            return;
+        }
+
+        if (!IsShown) return;
+        node.StorageLogger.LogInformation("{Node} has room for its upkeep again.", node.Name);
+        node.View.Problems.Clear(ProblemKind.UpkeepBlocked);
+    }
+}

@@ -1,0 +1,221 @@
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Indexes;
+
+/// <summary>A merge of all layers, which frees the garbage. <see cref="IndexReclaimer"/> asks for it.</summary>
+/// <param name="emptied">The value files whose values it moves.</param>
+internal sealed class Sweep(IReadOnlySet<int> emptied)
+{
+    public IReadOnlySet<int> Emptied => emptied;
+
+    /// <summary>Whether the first step of its final merge is published.</summary>
+    public bool HasBegun { get; set; }
+
+    /// <summary>Null while it runs. False if it has failed.</summary>
+    public bool? HasSucceeded { get; set; }
+
+    public long MovedBytes { get; set; }
+}
+
+/// <summary>
+/// Runs one <see cref="MergeStep"/> after another, at a limited rate (docs/internals/storage.md, "Merging"). It chooses each step anew from
+/// the published index, so several merges take turns, and a merge continues after a restart.
+/// </summary>
+internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, BlockedUpkeep blocked)
+{
+    private const int MaxLayersAtStart = 20;
+
+    /// <summary>With this many times the limit of layers, merging ignores its rate. Deletes add layers, and nothing slows them.</summary>
+    private const int UrgentFactor = 2;
+
+    /// <summary>On a full disk, a step writes a smaller file, down to this part of the usual size.</summary>
+    private const int SmallFileDivisor = 16;
+
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
+
+    private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
+    private (object? Layers, TimeSpan Until) _idle;
+    private MergeStep? _step;
+    private bool _beginsSweep;
+    private ValueMover? _mover;
+    private Sweep? _sweep;
+    private TimeSpan _retryAt;
+    private bool _isBusy;
+
+    /// <summary>Whether no step is running, or waits to be published.</summary>
+    public bool IsAtRest => _step is null && !_isBusy;
+
+    /// <summary>Whether the last step has found the disk full.</summary>
+    public bool LacksRoom { get; private set; }
+
+    /// <summary>Whether a merge into the oldest run is under way. It frees garbage, as a sweep does.</summary>
+    public bool IsMergingOldest
+    {
+        get
+        {
+            var planner = CreatePlanner(Index);
+            return planner.Unfinished.Any(planner.ReachesOldest);
+        }
+    }
+
+    private KeyIndexRoot Index => node.View.State.View.Index;
+
+    private bool IsBounded => node.View.State.View.Level >= FeatureLevel.BoundedSteps;
+
+    /// <summary>The files of a step can be deleted only after the next snapshot, so the room for that must remain.</summary>
+    private long SnapshotBytes => (node.Disk?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
+
+    private long RoomBytes => node.Disk?.FreeBytes - values.Options.ReserveBytes - SnapshotBytes ?? long.MaxValue;
+
+    public void Begin(Sweep sweep)
+    {
+        _sweep = sweep;
+        _idle = default;
+    }
+
+    /// <param name="isPaused">Whether another job needs the layers to stay as they are. An incomplete step is then given up.</param>
+    public void Continue(bool isPaused)
+    {
+        if (_isBusy) return;
+        if (_step is { Outputs: not null, IsDisposed: true }) OnPublished();
+        else if (_step is { Outputs: null } && (isPaused || Index.Older.IndexOf(_step.Inputs) < 0)) GiveUpStep();
+        if (_step is null && !isPaused && !_isBusy && context.Now >= _retryAt) Plan();
+        if (_step is { Outputs: null } step && !_isBusy && (_rate.HasCapacity(context.Now) || IsUrgent())) Advance(step);
+    }
+
+    public MergePlanner CreatePlanner(KeyIndexRoot index) => new(index, values)
+    {
+        RoomBytes = RoomBytes, SpareBytes = node.Disk?.RoomBytes ?? long.MaxValue, IsBounded = IsBounded,
+    };
+
+    private bool IsUrgent() => Index.Older.All.Length >= UrgentFactor * MergePlanner.GetLayerLimit(Index.Older, values.Options);
+
+    private void Plan()
+    {
+        var index = Index;
+        if (index.Older.IsEmpty || (index.Older == _idle.Layers && context.Now < _idle.Until)) return;
+
+        // A merge would slow down the replay.
+        if (node.View.State.AppliedIndex < node.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
+        {
+            _retryAt = context.Now + (2 * s_retryPause);
+            return;
+        }
+
+        var planner = CreatePlanner(index);
+        if (Choose(planner) is not { } choice)
+        {
+            _idle = (index.Older, context.Now + s_retryPause);
+            if (planner.LacksRoom()) ReportNoRoom();
+            else if (!LacksRoom) blocked.Clear(UpkeepWork.Merge);
+            EndMover();
+            return;
+        }
+
+        _mover ??= new(values);
+        _mover.Emptied = _sweep?.Emptied ?? new HashSet<int>();
+        var smallestBytes = values.Options.GetIndexFileBytes(node.Disk?.CapacityBytes / SmallFileDivisor ?? 0);
+        _step = new(values, index.Older, choice, index.Horizon)
+        {
+            IsBounded = IsBounded,
+            FileBytes = Math.Min(values.IndexFileBytes, Math.Max(RoomBytes / 2, Math.Min(smallestBytes, values.IndexFileBytes))),
+            KeptFreeBytes = SnapshotBytes,
+            Values = _mover,
+        };
+    }
+
+    /// <summary>Routine merges go first, because they are short. On a nearly full disk, freeing garbage goes first.</summary>
+    private MergeChoice? Choose(MergePlanner planner)
+    {
+        _beginsSweep = false;
+        var oldest = planner.Unfinished.Where(planner.ReachesOldest).Cast<MergeChoice?>().FirstOrDefault();
+        if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
+        var isShort = node.Disk is { IsNearReserve: true };
+        if (_sweep is not { HasBegun: false }) return isShort && _sweep is not null ? oldest : planner.ChooseRoutine();
+        var choice = planner.ChooseSweep(out _beginsSweep);
+        if (choice is null) EndSweep(hasSucceeded: false);
+        return choice;
+    }
+
+    private void Advance(MergeStep step)
+    {
+        _isBusy = true;
+        var movedBefore = _mover!.MovedBytes;
+        var spentBytes = 0L;
+        IOException? failure = null;
+        disk.Run(() => failure = TryAdvance(step, out spentBytes), () =>
+        {
+            _isBusy = false;
+            _rate.Spend(spentBytes);
+            _sweep?.MovedBytes += _mover.MovedBytes - movedBefore;
+            if (failure is not null) OnFailed(failure);
+            if (step.Outputs is null) return;
+            node.Store.IndexChanges.Add(step, published: () => context.Upkeep.Tell(NodeTick.Instance));
+            context.Storage.Tell(IndexAdvanced.Instance);
+        });
+    }
+
+    private IOException? TryAdvance(MergeStep step, out long spentBytes)
+    {
+        spentBytes = 0;
+        try
+        {
+            spentBytes = step.Advance(values.Options.StepBytes);
+            return null;
+        }
+        catch (IOException failure) when (failure is DiskFullException or ValueUnavailableException)
+        {
+            return failure;
+        }
+    }
+
+    private void OnPublished()
+    {
+        _step = null;
+        _mover!.OnPublished();
+        if (_beginsSweep) _sweep?.HasBegun = true;
+        LacksRoom = false;
+        blocked.Clear(UpkeepWork.Merge);
+    }
+
+    /// <summary><see cref="IndexChecker"/> reports a damaged input.</summary>
+    private void OnFailed(IOException failure)
+    {
+        GiveUpStep();
+        EndSweep(hasSucceeded: false);
+        _retryAt = context.Now + s_retryPause;
+        LacksRoom = failure is DiskFullException;
+        if (LacksRoom) ReportNoRoom();
+    }
+
+    private void ReportNoRoom() => blocked.Report(
+        UpkeepWork.Merge, $"the disk has {node.Disk?.FreeBytes >> 20} MiB free, and that is too little for the next step");
+
+    private void GiveUpStep()
+    {
+        _step!.Dispose();
+        _step = null;
+        EndMover();
+    }
+
+    private void EndSweep(bool hasSucceeded)
+    {
+        _sweep?.HasSucceeded = hasSucceeded;
+        _sweep = null;
+    }
+
+    private void EndMover()
+    {
+        if (_mover is not { } mover) return;
+        _mover = null;
+        _isBusy = true;
+        disk.Run(mover.Release, () => _isBusy = false);
+    }
+}

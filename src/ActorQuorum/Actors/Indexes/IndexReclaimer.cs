@@ -1,0 +1,160 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Actors.Values;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Indexes;
+
+/// <summary>
+/// Decides when garbage is worth freeing in a store with index files, and then runs a round: a snapshot puts all changes into files, and
+/// a <see cref="Sweep"/> rewrites them and empties sparse value files.
+/// </summary>
+internal sealed class IndexReclaimer(
+    ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
+{
+    // A round begins when this part of the index files is garbage.
+    private const int GarbageDivisor = 3;
+    private const int GarbageDivisorIfShort = 16;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
+
+    /// <summary>On a full disk, other programs may free space at any time.</summary>
+    private static readonly TimeSpan s_pauseWithoutRoom = TimeSpan.FromSeconds(2);
+
+    private readonly ValueStore _values = node.Store.Values!;
+    private Round? _round;
+    private long _sweptCompaction = CompactedRevision.None;
+    private long _triedCompaction = CompactedRevision.None;
+    private bool _isBusy;
+    private TimeSpan _nextLook;
+    private TimeSpan _endedAt;
+    private TimeSpan _pause;
+
+    private KeyIndexRoot Index => node.View.State.View.Index;
+
+    public void Continue()
+    {
+        if (_isBusy || context.Now < _nextLook) return;
+        _nextLook = context.Now + s_period;
+        if (_round?.Sweep is { } sweep)
+        {
+            if (sweep.HasSucceeded is not null) End(_round);
+        }
+        else if (!Index.HasFiles || node.IsIndexDamaged)
+        {
+            _round = null;
+        }
+        else if (_round is null)
+        {
+            BeginIfWorthIt(Index);
+        }
+        else
+        {
+            Prepare(_round, Index);
+        }
+    }
+
+    private void BeginIfWorthIt(KeyIndexRoot index)
+    {
+        if (context.Now < _endedAt + (index.Horizon.Progress > _triedCompaction ? s_minPause : _pause)) return;
+
+        // A new sweep would start at the first key again. That helps only if the current merge cannot go on.
+        if (merger.IsMergingOldest && !merger.LacksRoom) return;
+        var hasGarbage = index.Horizon.Progress > _sweptCompaction && IndexUse.Of(index).GarbageBytes >= GetMinGarbageBytes(index);
+        if (!hasGarbage && valueReclaimer.Wanted is null && FindHealed(index).Count == 0) return;
+        _triedCompaction = index.Horizon.Progress;
+        var round = new Round(_triedCompaction, valueReclaimer.Wanted);
+        _round = round;
+        _isBusy = true;
+        disk.Run(
+            () =>
+            {
+                _values.Writer.Seal();
+                round.Candidates.AddRange(_values.Files.All.Where(file => file.State == ValueFileState.Sealed));
+                round.Revision = Index.Revision;
+            },
+            () => _isBusy = false);
+    }
+
+    /// <summary>While puts are refused, any garbage is worth freeing.</summary>
+    private long GetMinGarbageBytes(KeyIndexRoot index)
+    {
+        if (node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsAtLimit: true }) return _values.Options.StepBytes;
+        var divisor = node.Disk is { IsShort: true } ? GarbageDivisorIfShort : GarbageDivisor;
+        return Math.Max(_values.Options.StepBytes, index.Older.UsedBytes / divisor);
+    }
+
+    private void Prepare(Round round, KeyIndexRoot index)
+    {
+        if (!IsInFiles(index, round.Revision))
+        {
+            if (taker.DraftIndex is null) context.Storage.Tell(ValuesMoved.Instance);
+            return;
+        }
+
+        var emptied = FindHealed(index);
+        var freeBytes = (node.Disk?.FreeBytes ?? long.MaxValue) - (node.Disk?.MergeBytes ?? 0);
+        emptied.UnionWith(round.Pass?.Choose(round.Candidates, index.Older, freeBytes) ?? []);
+        if (emptied.Count == 0 && round.Compaction <= _sweptCompaction)
+        {
+            End(round);
+            return;
+        }
+
+        round.BytesBefore = index.Older.FileBytes;
+        round.Sweep = new(emptied);
+        merger.Begin(round.Sweep);
+    }
+
+    private void End(Round round)
+    {
+        var hasGained = round.Sweep is { HasSucceeded: true } sweep && (sweep.MovedBytes > 0 || round.Compaction > _sweptCompaction);
+        _round = null;
+        _endedAt = context.Now;
+        if (hasGained) _pause = s_minPause;
+        else if (round.Sweep is { HasSucceeded: false }) _pause = s_pauseWithoutRoom;
+        else _pause = TimeSpan.FromTicks(Math.Clamp(2 * _pause.Ticks, s_minPause.Ticks, s_maxPause.Ticks));
+        context.Storage.Tell(ValuesMoved.Instance);
+        if (!hasGained) return;
+        _sweptCompaction = round.Compaction;
+        node.StorageLogger.LogInformation(
+            "{Node} has merged its index files from {Before} to {After} bytes, and copied {Moved} bytes of values.",
+            node.Name, round.BytesBefore, Index.Older.FileBytes, round.Sweep!.MovedBytes);
+    }
+
+    /// <summary>Whether no tree has a change up to a revision.</summary>
+    private static bool IsInFiles(KeyIndexRoot index, long revision) =>
+        index.LayersRevision >= revision && index.Older.All.OfType<MemoryRun>().All(tree => tree.History.Start >= revision);
+
+    /// <summary>Returns the value files with healed values that the index still names.</summary>
+    private HashSet<int> FindHealed(KeyIndexRoot index) =>
+    [
+        .. _values.Files.Healed.List().Select(ValueFiles.GetNumber).Distinct()
+            .Where(number => index.Older.Files.Any(file => file.Summary.ValueFiles.ContainsKey(number))),
+    ];
+
+    private sealed class Round(long compaction, ReclaimPass? pass)
+    {
+        /// <summary>The sweep waits until the files have this revision.</summary>
+        public long Revision { get; set; }
+
+        public long Compaction => compaction;
+
+        public ReclaimPass? Pass => pass;
+
+        /// <summary>The value files that have no later values.</summary>
+        public List<ValueFile> Candidates { get; } = [];
+
+        public long BytesBefore { get; set; }
+
+        public Sweep? Sweep { get; set; }
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.Actors.Indexes;
+
+/// <summary>Supplies the versions of a range to members whose index is damaged. Each member has at most one request in progress.</summary>
+internal sealed class RangeDonor(Replica node, UpkeepDisk disk, ValueStore values)
+{
+    /// <summary>Heartbeats queue behind a reply, so it is no larger than the window of a snapshot transfer.</summary>
+    private const int MaxReplyBytes = 256 << 10;
+
+    /// <summary>The most that a version takes in a reply, besides its key and its value.</summary>
+    private const int VersionBytes = 64;
+
+    private static readonly KeyRange s_journals = new(Horizon.JournalRoot.ToArray(), Horizon.JournalEnd.ToArray());
+
+    private readonly HashSet<MemberId> _serving = [];
+
+    public void OnRequest(MemberId from, IndexRangeRequest request)
+    {
+        if (!_serving.Add(from)) return;
+        var refusal = new IndexRangeReply(request.Number, [], IsLast: false);
+        IndexRangeReply? reply = null;
+        disk.Run(() => reply = TryRead(request, node.View.State.View), () =>
+        {
+            _serving.Remove(from);
+            node.Peers.Send(from, reply ?? refusal);
+        });
+    }
+
+    private IndexRangeReply? TryRead(IndexRangeRequest request, KeyValueView view)
+    {
+        var keys = new KeyRange(request.From.ToArray(), request.To.IsEmpty ? null : request.To.ToArray());
+        var isCompacted = view.Horizon.All > request.MaxCompacted
+            || (view.Horizon.Highest > request.MaxJournalsCompacted && keys.Overlaps(s_journals));
+        if (isCompacted || view.Revision < request.Revision || values.Damaged.Lost.WantedSnapshotIndex > 0) return null;
+        try
+        {
+            var reply = Read(request, view, keys);
+            return view.WasCompactedSince && !view.Keys.HasFiles ? null : reply;
+        }
+        catch (ValueUnavailableException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>A page does not end within one revision of a key, because the next request can name only a revision.</summary>
+    private IndexRangeReply Read(IndexRangeRequest request, KeyValueView view, KeyRange keys)
+    {
+        var readable = new ReadableVersions(view.Horizon, request.Revision);
+        var page = ImmutableArray.CreateBuilder<RangeVersion>();
+        var roomBytes = Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 4);
+        foreach (var next in view.Keys.Versions(keys.From, request.FromRevision).TakeWhile(next => !keys.EndsBefore(next.Key)))
+        {
+            if (!readable.Accept(next)) continue;
+            roomBytes -= VersionBytes + next.Key.Length + next.ValueLength;
+            var canEnd = page.Count > 0 && (readable.IsNewKey || page[^1].Revision != next.ModRevision);
+            if (roomBytes < 0 && canEnd) return new(request.Number, page.ToImmutable(), IsLast: false);
+            page.Add(new(next.Key, next.ModRevision, next.CreateRevision, next.Version, next.Lease, next.Read(keeps: false)));
+        }
+
+        return new(request.Number, page.ToImmutable(), IsLast: true);
+    }
+}

@@ -1,0 +1,55 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>Reads ahead for the puts that wait behind one that has missed the cache.</summary>
+internal sealed class KeyPrefetch(Replica node)
+{
+    private const int MaxFetchedEntries = 256;
+    private const int MaxFetchedKeys = 1024;
+
+    private long _fetchedIndex;
+
+    /// <summary>Extends the worker's job: it also caches the predecessors of the next puts, which then need no job.</summary>
+    public Action AddFetching(Action work, IEnumerable<Entry> waiting)
+    {
+        var index = node.View.State.View.Index;
+        var first = node.View.State.AppliedIndex + 2;
+        if (!index.HasFiles || first <= _fetchedIndex) return work;
+        List<Entry> next = [.. waiting.SkipWhile(entry => entry.Index < first).Take(MaxFetchedEntries)];
+        return work + (() => Fetch(index, next));
+    }
+
+    private static List<ReadOnlyMemory<byte>> FindPuts(Entry entry)
+    {
+        if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) return [];
+        if (kind == CommandKind.Put) return [request];
+        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null) return [];
+        List<ReadOnlyMemory<byte>> puts = [];
+        foreach (var operation in txn.Body.Success)
+            if (operation.Kind == TxnOperationKind.Put && puts.Count < MaxFetchedKeys)
+                puts.Add(operation.Request);
+        return puts;
+    }
+
+    private void Fetch(KeyIndexRoot index, List<Entry> entries)
+    {
+        try
+        {
+            foreach (var (entry, put) in entries.SelectMany(FindPuts, (entry, put) => (entry, put)).Take(MaxFetchedKeys))
+            {
+                if (PutFields.Read(put, out var fields) is null) index.TryFind(fields.Key.Span, out _);
+                _fetchedIndex = entry.Index;
+            }
+        }
+        catch (ValueUnavailableException)
+        {
+            // The command itself will find the damage.
+        }
+    }
+}

@@ -1,0 +1,71 @@
+using System.Buffers;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Durability.Tables;
+
+/// <summary>Appends the blocks of several tables to a new index file. It throws <see cref="DiskFullException"/> at the reserve.</summary>
+/// <param name="store">Gets the file.</param>
+/// <param name="keptFreeBytes">The space to leave on the disk, besides the reserve.</param>
+internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
+{
+    private const int BlocksPerWrite = 24;
+
+    private readonly ArrayBufferWriter<byte> _buffer = new();
+    private long _flushedBytes;
+
+    public ValueFile File { get; } = store.Files.Create(isIndex: true);
+
+    public int BlockBytes { get; } = store.Options.BlockBytes;
+
+    public long SizeBytes => File.SizeBytes + _buffer.WrittenCount;
+
+    public int LargestBlockBytes { get; private set; }
+
+    /// <summary>The checksum of all bytes so far.</summary>
+    public uint Crc { get; private set; }
+
+    private int WriteBytes => BlocksPerWrite * BlockBytes;
+
+    public BlockAddress Add(ReadOnlySpan<byte> block)
+    {
+        var address = new BlockAddress(SizeBytes, block.Length, Crc32C.Append(0, block));
+        LargestBlockBytes = Math.Max(LargestBlockBytes, block.Length);
+        AddRaw(block);
+        return address;
+    }
+
+    /// <summary>Adds bytes that belong to no table.</summary>
+    public void AddRaw(ReadOnlySpan<byte> bytes)
+    {
+        Crc = Crc32C.Append(Crc, bytes);
+        if (_buffer.WrittenCount + bytes.Length > WriteBytes) WriteBuffer();
+        if (bytes.Length > WriteBytes) Write(bytes);
+        else _buffer.Raw(bytes);
+    }
+
+    /// <summary>Makes the file durable and readable.</summary>
+    public void Complete()
+    {
+        WriteBuffer();
+        File.Writing!.Flush();
+        File.EndWriting();
+        store.Files.AssignCacheRange(File, File.SizeBytes);
+    }
+
+    private void WriteBuffer()
+    {
+        if (_buffer.WrittenCount > 0) Write(_buffer.WrittenSpan);
+        _buffer.ResetWrittenCount();
+    }
+
+    private void Write(ReadOnlySpan<byte> bytes)
+    {
+        store.RequireRoom(bytes.Length + keptFreeBytes);
+        File.Writing!.Append(bytes);
+        File.SizeBytes += bytes.Length;
+        if (File.SizeBytes - _flushedBytes < ValueWriter.FlushBytes) return;
+        _flushedBytes = File.SizeBytes;
+        File.Writing.Flush();
+    }
+}

@@ -1,0 +1,187 @@
+using System.Collections.Immutable;
+using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Duties.Admission;
+
+/// <summary>
+/// Slows writers before the log, to the pace that the leader and a quorum can take (docs/internals/storage.md, "Slowing writers").
+/// A member with a backlog reports its pace once per tick. Locks and deletes have their own lanes, so they never wait behind other writes.
+/// </summary>
+internal sealed class WriteAdmission : IDuty
+{
+    private const long MinLockRateBytes = 64 << 10;
+
+    /// <summary>The cost of a lock's command, besides its length.</summary>
+    private const int LockBytes = 250;
+
+    private const string Remedy = "Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or write less.";
+
+    /// <summary>A shorter backlog is normal under load, and not worth a report to the operator.</summary>
+    private static readonly TimeSpan s_settleTime = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan s_maxWritePause = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan s_maxDeletePause = TimeSpan.FromSeconds(0.5);
+
+    private static readonly Hold s_wait = new(
+        QuorumError.Overloaded,
+        "overloaded: the upkeep of the key index is behind, so the leader slows writes; retry later, and see `aq doctor`",
+        CanWait: true);
+
+    private static readonly Hold s_refusal = s_wait with { CanWait = false };
+
+    private static readonly Hold s_stuck = new(
+        QuorumError.NoSpace, "a disk has no room to record earlier deletes; free some space on it, and see `aq doctor`", CanWait: false);
+
+    private readonly DutyContext _context;
+    private readonly Replica _node;
+    private readonly PaceLane _writes;
+    private readonly PaceLane _locks;
+    private readonly PaceLane _deletes;
+    private readonly PaceLane _expiries;
+    private readonly Dictionary<MemberId, (WritePace Pace, TimeSpan At)> _reports = [];
+    private WritePace _others = WritePace.Unlimited;
+    private WritePace _reported = WritePace.Unlimited;
+    private (PublishedState? State, Backlog Backlog) _own;
+    private TimeSpan? _behindSince;
+    private TimeSpan _lastBehindAt;
+
+    public WriteAdmission(DutyContext context)
+    {
+        _context = context;
+        _node = context.Node;
+        var burst = 2 * _node.Options.Election.Heartbeat;
+        var maxWaiting = Math.Max(1, _node.Options.Limits.PendingRequests / 4);
+        _writes = new(burst, maxWaiting, s_maxWritePause);
+        _locks = new(burst, maxWaiting, s_maxDeletePause);
+        _deletes = new(burst, maxWaiting, s_maxDeletePause);
+        _expiries = new(burst, maxWaiting, s_maxDeletePause);
+    }
+
+    /// <summary>Whether the leader may expire more leases now.</summary>
+    public bool AllowsExpiry => Pace.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
+
+    private Backlog Own
+    {
+        get
+        {
+            if (!ReferenceEquals(_own.State, _context.State)) _own = (_context.State, Backlog.Of(_node));
+            return _own.Backlog;
+        }
+    }
+
+    private WritePace Pace => ReferenceEquals(_others, WritePace.Unlimited) ? Own.Pace : Own.Pace.Limit(_others);
+
+    public void Tick()
+    {
+        // The pace also depends on the disk, which changes without a new state.
+        _own = default;
+        foreach (var lane in (ReadOnlySpan<PaceLane>)[_writes, _locks, _deletes]) lane.ForgetEnded(_context.Now);
+        if (_reports.Count > 0 || _others != WritePace.Unlimited) FindPaceOfOthers();
+        Report(Own.Pace);
+        Show(Own);
+    }
+
+    public void Handle(object message)
+    {
+        if (message is not FromPeer(var from, WritePace pace)) return;
+        _reports[from] = (pace, _context.Now);
+        FindPaceOfOthers();
+    }
+
+    public Hold? Admit(Request request)
+    {
+        if (request.Kind != RequestKind.Command || !_context.IsLeading) return null;
+        var pace = Pace;
+        if (pace == WritePace.Unlimited || !Command.TryDecode(request.Payload, out var kind, out var message)) return null;
+        var turn = _writes.FindTurn(request) ?? _locks.FindTurn(request) ?? _deletes.FindTurn(request);
+        if (turn is not null) return turn > _context.Now ? s_wait : null;
+
+        var index = _context.State.View.Keys;
+        switch (WriteClasses.Classify(kind, message, index.Leases))
+        {
+            case WriteClass.Write when pace.WriteBytes < long.MaxValue:
+                return Enter(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), pace.WriteBytes);
+            case WriteClass.Lock when pace.WriteBytes < long.MaxValue:
+                return Enter(_locks, request, LockBytes + message.Length, Math.Max(MinLockRateBytes, pace.WriteBytes));
+            case WriteClass.Delete when pace.DeleteBytes == 0:
+                return s_stuck;
+            case WriteClass.Delete when pace.DeleteBytes < long.MaxValue:
+                return Enter(_deletes, request, LimitToRemoval(WriteClasses.EstimateDelete(kind, message, index)), pace.DeleteBytes);
+            default:
+                return null;
+        }
+    }
+
+    public void OnExpiry(ImmutableArray<long> leases)
+    {
+        var rate = Pace.DeleteBytes;
+        if (rate == long.MaxValue) return;
+        var index = _context.State.View.Keys;
+        var keys = leases.Sum(id => (long)(index.Leases.Find(id)?.KeyCount ?? 0));
+        _expiries.Spend(LimitToRemoval(WriteClasses.EstimateKeys(keys, index)), Math.Max(1, rate), _context.Now);
+    }
+
+    /// <summary>A larger delete becomes a removal, which takes no room.</summary>
+    private long LimitToRemoval(long costBytes) => Math.Min(costBytes, _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue);
+
+    private Hold? Enter(PaceLane lane, Request request, long costBytes, long bytesPerSecond)
+    {
+        var turn = lane.TakeTurn(request, costBytes, bytesPerSecond, _context.Now);
+        if (turn <= _context.Now) return null;
+        _node.Tally.SlowedWrites++;
+        return turn is null ? s_refusal : s_wait;
+    }
+
+    /// <summary>The leader and the fastest connected followers make a quorum. A follower without a recent report has no backlog.</summary>
+    private void FindPaceOfOthers()
+    {
+        var lifetime = _node.Options.Election.Timeout;
+        foreach (var (member, _) in _reports.Where(report => _context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
+        var voters = _context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
+        var paces = voters.Where(id => id != _node.Self && _node.GetSupportedLevel(id) is not null)
+            .Select(id => _reports.TryGetValue(id, out var report) ? report.Pace : WritePace.Unlimited)
+            .OrderByDescending(pace => (pace.WriteBytes, pace.DeleteBytes));
+        var slowest = paces.Take(voters.Count / 2).Aggregate(WritePace.Unlimited, (all, pace) => all.Limit(pace));
+        _others = slowest == WritePace.Unlimited ? WritePace.Unlimited : slowest;
+    }
+
+    private void Report(WritePace pace)
+    {
+        var leader = _context.Core.Leader;
+        var hasNews = pace != WritePace.Unlimited || _reported != WritePace.Unlimited;
+        if (!hasNews || leader.IsNone || leader == _node.Self) return;
+        if (_node.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _node.Peers.Send(leader, pace)) _reported = pace;
+    }
+
+    /// <summary>A backlog comes and goes with each merge, so the problem lasts until it has stayed away for a while.</summary>
+    private void Show(Backlog backlog)
+    {
+        var now = _context.Now;
+        _node.View.IndexBacklog = backlog.Size;
+        var isShown = _node.View.Problems.Find(ProblemKind.IndexBacklog) is not null;
+        if (backlog.Size == 0)
+        {
+            if (_behindSince is null || now - _lastBehindAt < 3 * s_settleTime) return;
+            _behindSince = null;
+            if (isShown) _node.StorageLogger.LogInformation("The upkeep of the key index on {Node} has caught up.", _node.Name);
+            _node.View.Problems.Clear(ProblemKind.IndexBacklog);
+            return;
+        }
+
+        _lastBehindAt = now;
+        _behindSince ??= now;
+        if (isShown || now - _behindSince < s_settleTime) return;
+        var work = backlog.ExcessLayers > 0 ? "merges its index files" : "writes its recent changes to index files";
+        var description = $"{_node.Name} {work} more slowly than clients write. The leader slows the writers, unless a quorum keeps up.";
+        _node.StorageLogger.LogWarning("{Description} {Remedy}", description, Remedy);
+        _node.View.Problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
+    }
+}

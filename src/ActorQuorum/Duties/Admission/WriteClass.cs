@@ -1,0 +1,75 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.Duties.Admission;
+
+internal enum WriteClass
+{
+    /// <summary>A command that adds nothing to the index, such as a compaction.</summary>
+    Free,
+
+    Write,
+
+    /// <summary>A new lease, or one small key of a lease that has few.</summary>
+    Lock,
+
+    Delete,
+}
+
+/// <summary>Sorts commands into the classes that the leader paces separately, and estimates what a delete adds to the index.</summary>
+internal static class WriteClasses
+{
+    private const int MaxLockBytes = 2 << 10;
+    private const int MaxLockKeys = 1024;
+
+    /// <summary>A delete of events names a key in a few bytes. Its tombstone takes about this many times as much.</summary>
+    private const int TombstoneFactor = 20;
+
+    public static WriteClass Classify(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
+    {
+        if (kind == CommandKind.LeaseGrant || (request.Length <= MaxLockBytes && IsLock(kind, request, leases))) return WriteClass.Lock;
+        if (RequestCost.NeedsSpace(kind, request)) return WriteClass.Write;
+                var deletes = kind is CommandKind.DeleteRange or CommandKind.Txn or CommandKind.LeaseRevoke or CommandKind.DeleteEvents
+            or CommandKind.TrimEvents;
+        return deletes ? WriteClass.Delete : WriteClass.Free;
+    }
+
+    /// <summary>Returns about the size of a command's tombstones. Instead of reading a file, it assumes a large range.</summary>
+    public static long EstimateDelete(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
+    {
+        if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var fields) is null)
+            return EstimateKeys(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index);
+        if (kind != CommandKind.DeleteRange || DeleteRangeFields.Read(request, out var delete) is not null)
+            return (long)TombstoneFactor * request.Length;
+        if (delete.Interval.IsSingle) return KeySizes.MeasureTombstone([]) + request.Length;
+        var count = DiskReads.TryWithout(delete.Interval, keys => Tuple.Create(index.Count(keys)));
+        return EstimateKeys(count?.Item1 ?? index.Live, index);
+    }
+
+    public static long EstimateKeys(long count, IKeyReader index) => count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
+
+    private static bool IsLock(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
+    {
+        if (kind == CommandKind.Put)
+            return PutFields.Read(request, out var put) is null && leases.Find(put.Lease)?.KeyCount < MaxLockKeys;
+        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null) return false;
+        var puts = 0;
+        foreach (var isSuccess in (ReadOnlySpan<bool>)[true, false])
+        {
+            foreach (var operation in txn.Body.Branch(isSuccess))
+            {
+                if (operation.Kind == TxnOperationKind.Txn) return false;
+                if (operation.Kind != TxnOperationKind.Put) continue;
+                if (!IsLock(CommandKind.Put, operation.Request, leases)) return false;
+                puts++;
+            }
+        }
+
+        return puts == 1;
+    }
+}

@@ -1,0 +1,45 @@
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>
+/// Estimates how the bytes in the index files divide. It scales the sizes of the content by the real size of the files, because a version
+/// can take a tenth of its counted size there, or ten times as much.
+/// </summary>
+/// <param name="HistoryBytes">The part that a compaction would turn into garbage.</param>
+/// <param name="GarbageBytes">The part that a merge of all files would free.</param>
+internal readonly record struct IndexUse(long HistoryBytes, long GarbageBytes)
+{
+    public static IndexUse Of(KeyIndexRoot index)
+    {
+        long versionBytes = 0;
+        long changeBytes = 0;
+        long compactedChangeBytes = 0;
+        long inFiles = 0;
+        var elsewhere = index.TreeBytes.Keys;
+        foreach (var layer in index.Older.All)
+        {
+            if (layer is FileRun run)
+            {
+                versionBytes += run.UsedBytes - run.ChangeBytes;
+                changeBytes += run.ChangeBytes;
+                compactedChangeBytes += (long)(run.ChangeBytes * GetCompactedShare(run, index.Oldest));
+                inFiles += run.Bytes.Keys;
+            }
+            else if (layer is not Removal || layer.LastRevision > index.MeasuredAt)
+            {
+                elsewhere += layer.Bytes.Keys;
+            }
+        }
+
+        var historyBytes = Scale(index.Sizes.History.Keys) + changeBytes - compactedChangeBytes;
+        var garbageBytes = Scale(inFiles + elsewhere - index.Sizes.TotalBytes) + compactedChangeBytes;
+        return new(historyBytes, garbageBytes);
+
+        long Scale(long contentBytes) => (long)(versionBytes * Math.Clamp((double)contentBytes / Math.Max(1, inFiles), 0, 1));
+    }
+
+    /// <summary>It assumes that the revisions of a run have equal sizes.</summary>
+    private static double GetCompactedShare(FileRun run, long oldest) =>
+        oldest <= run.FirstChange ? 0 : Math.Min(1, (oldest - run.FirstChange) / (run.LastRevision - run.FirstChange + 1.0));
+}

@@ -1,0 +1,56 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>Reads the keys of a large delete once, to find the spans of its <see cref="Removal"/> and its effect on the counts.</summary>
+/// <param name="revision">The revision of the delete.</param>
+/// <param name="sizes">The sizes of the index before it.</param>
+/// <param name="minSpanKeys">No span ends before it has this many keys, unless its range ends.</param>
+internal sealed class RemovalScan(long revision, KeySizes sizes, int minSpanKeys)
+{
+    /// <summary>Each snapshot lists the spans, so their number and their bounds are limited.</summary>
+    private const int MaxSpans = 1024;
+
+    public List<RemovedSpan> Spans { get; } = [];
+
+    /// <summary>The sizes of the index after the delete.</summary>
+    public KeySizes Sizes { get; private set; } = sizes;
+
+    public int Count { get; private set; }
+
+    /// <summary>The number of deleted keys of each lease.</summary>
+    public Dictionary<long, int> KeysByLease { get; } = [];
+
+    public bool HasJournalKeys { get; private set; }
+
+    /// <param name="range">A range above those that were added before.</param>
+    /// <param name="keys">Its deleted keys, in order.</param>
+    /// <param name="expectedKeys">The number of keys in all ranges.</param>
+    public void Add(KeyRange range, IEnumerable<KeyVersion> keys, int expectedKeys)
+    {
+        var spanKeys = Math.Max(minSpanKeys, expectedKeys / MaxSpans);
+        var span = new RemovedSpan(range);
+        byte[] previous = [];
+        foreach (var deleted in keys)
+        {
+            if (span.Count >= spanKeys && deleted.Key.AsSpan().CommonPrefixLength(previous) < KeyFileSummary.MaxBoundBytes)
+            {
+                var bound = KeyRange.Separate(previous, deleted.Key).ToArray();
+                Spans.Add(span with { Keys = span.Keys with { To = bound } });
+                span = new(range with { From = bound });
+            }
+
+            var tombstone = Removal.ToTombstone(deleted, revision);
+            span = span.With(tombstone, Sizes);
+            Sizes = Sizes.With(tombstone, deleted);
+            Count++;
+            HasJournalKeys |= Horizon.IsJournal(deleted.Key);
+            if (deleted.Lease != 0) CollectionsMarshal.GetValueRefOrAddDefault(KeysByLease, deleted.Lease, out _)++;
+            previous = deleted.Key;
+        }
+
+        if (span.Count > 0) Spans.Add(span);
+    }
+}

@@ -1,0 +1,73 @@
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Index;
+
+/// <summary>Reads the B+tree.</summary>
+internal static class TreeReads
+{
+    /// <summary>Returns the leaf that has a key, or would get it.</summary>
+    public static IndexLeaf FindLeaf(this IndexNode node, ReadOnlySpan<byte> key)
+    {
+        while (node is IndexBranch branch) node = branch.Children[branch.Search(key)].Node;
+        return (IndexLeaf)node;
+    }
+
+    /// <summary>Returns the newest version of a key, which can be a tombstone.</summary>
+    public static KeyVersion? Find(this IndexNode node, ReadOnlySpan<byte> key)
+    {
+        var leaf = node.FindLeaf(key);
+        var at = leaf.IndexOf(key);
+        return at >= 0 ? leaf.Slots[at].Newest : null;
+    }
+
+    /// <inheritdoc cref="IKeyRun.CountBelow"/>
+    public static int CountBelow(this IndexNode node, ReadOnlySpan<byte> key)
+    {
+        var below = 0;
+        while (node is IndexBranch branch)
+        {
+            var at = branch.Search(key);
+            below += branch.CountKeys(at).Net;
+            node = branch.Children[at].Node;
+        }
+
+        return below + node.CountKeys(CountSlotsBelow((IndexLeaf)node, key)).Net;
+    }
+
+    /// <summary>Lists the newest version of each key.</summary>
+    public static IEnumerable<KeyVersion> List(this IndexNode root, ReadOnlyMemory<byte> from, bool onlyHeads)
+    {
+        var path = new Stack<(IndexNode Node, int Next)>();
+        while (root is IndexBranch branch)
+        {
+            var at = branch.Search(from.Span);
+            path.Push((branch, at + 1));
+            root = branch.Children[at].Node;
+        }
+
+        path.Push((root, CountSlotsBelow((IndexLeaf)root, from.Span)));
+        while (path.TryPop(out var step))
+        {
+            if (step.Node is IndexLeaf leaf)
+            {
+                if (step.Next == 0) leaf.Prefetch();
+                for (var i = step.Next; i < leaf.Count; i++)
+                    if (!onlyHeads || leaf.Slots[i].Newest.IsHead)
+                        yield return leaf.Slots[i].Newest;
+            }
+            else if (step.Next < step.Node.Count)
+            {
+                var child = ((IndexBranch)step.Node).Children[step.Next];
+                path.Push((step.Node, step.Next + 1));
+                if (!onlyHeads || child.Counts != default) path.Push((child.Node, 0));
+            }
+        }
+    }
+
+    private static int CountSlotsBelow(IndexLeaf leaf, ReadOnlySpan<byte> key)
+    {
+        var slot = leaf.Search(key);
+        return slot >= 0 ? slot : ~slot;
+    }
+}

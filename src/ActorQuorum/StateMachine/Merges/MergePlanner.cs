@@ -1,0 +1,171 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Merges;
+
+/// <summary>Chooses the layers to merge (docs/internals/storage.md, "Merging"). It reads no file.</summary>
+/// <param name="index">The index.</param>
+/// <param name="store">Its files.</param>
+internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
+{
+    /// <summary>With more layers, reads get slow, so the leader slows the writers.</summary>
+    public const int MaxLayers = 24;
+
+    /// <summary>The limit if the keys are so long that a scan takes much memory for each run.</summary>
+    private const int MaxLayersOfLongKeys = 8;
+
+    private const int MaxInputs = 12;
+    private const int MaxUnfinished = 3;
+
+    /// <summary>A run is merged with the newer ones once those are this much larger. So about four equal runs become one.</summary>
+    private const double Growth = 2.5;
+
+    /// <summary>Runs below this part of <c>storage.index-memory</c> count as equal.</summary>
+    private const int SmallDivisor = 64;
+
+    private const int MinCursorBytes = 1 << 20;
+
+    private readonly RunSet _layers = index.Older;
+
+    /// <summary>The space that a merge may take for a while.</summary>
+    public long RoomBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The space that a merge may take for good, when it writes the tombstones of a removal.</summary>
+    public long SpareBytes { get; init; } = long.MaxValue;
+
+    /// <inheritdoc cref="MergeStep.IsBounded"/>
+    public bool IsBounded { get; init; } = true;
+
+    /// <summary>The merges that have begun and not ended.</summary>
+    public IEnumerable<MergeChoice> Unfinished => Enumerable.Range(0, _layers.All.Length)
+        .Where(at => _layers.All[at] is FileRun { PendingInputs: > 0 })
+        .Select(at => new MergeChoice(at, ((FileRun)_layers.All[at]).PendingInputs + 1, Continues: true));
+
+    /// <summary>The space that those merges will take for tombstones.</summary>
+    public long PendingRemovalBytes => Unfinished.Sum(GetRemovalBytes);
+
+    /// <summary>Returns the number of layers above which merging counts as behind.</summary>
+    public static int GetLayerLimit(RunSet layers, ValueStoreOptions options) =>
+        layers.CursorBytes > GetCursorLimit(options) ? MaxLayersOfLongKeys : MaxLayers;
+
+    public bool ReachesOldest(MergeChoice choice) => choice.End == _layers.All.Length;
+
+    /// <summary>Returns the next step of routine merging, or null. The smallest merge goes first, so that few layers pile up.</summary>
+    public MergeChoice? ChooseRoutine()
+    {
+        var candidates = Unfinished.Where(choice => GetLayers(choice).All(IsReadable)).ToList();
+        if (Unfinished.Count() < MaxUnfinished && (ChooseSimilar() ?? ChooseSmallestPair()) is { } added) candidates.Add(added);
+        return candidates.Count > 0 ? candidates.MinBy(choice => GetLayers(choice).Sum(GetSize)) : ChooseOutdated();
+    }
+
+    /// <summary>
+    /// Returns a merge that brings all layers closer to one, or null. It frees the garbage only if it is final. Otherwise there are too
+    /// many layers for one step, and it reduces their number.
+    /// </summary>
+    public MergeChoice? ChooseSweep(out bool isFinal)
+    {
+        var end = _layers.All.Length;
+        var first = end;
+        while (first > 0 && IsReadable(_layers.All[first - 1]) && HasSpare(new(first - 1, end - first + 1))) first--;
+        var all = new MergeChoice(first, end - first);
+
+        // If little remains, a step cannot take much room, however many files it cuts.
+        var isSmall = _layers.UsedBytes - IndexUse.Of(index).GarbageBytes <= (RunSet.FilesPerStep - 1) * store.IndexFileBytes;
+        isFinal = isSmall ? FitsMemory(all) : FitsStep(all);
+        if (isFinal) return all.Count > 0 ? all : null;
+        foreach (var unfinished in Unfinished.Where(choice => choice.First >= first)) return unfinished;
+        for (var start = first; start < end - 2; start++)
+        {
+            var count = 0;
+            while (start + count < end - 1 && _layers.All[start + count] is FileRun && FitsStep(new(start, count + 1))) count++;
+            if (count >= 2) return new(start, count);
+        }
+
+        while (!FitsStep(all)) all = new(all.First + 1, all.Count - 1);
+        return all;
+    }
+
+    /// <summary>Whether routine merging is behind, and would have a step if the disk had room.</summary>
+    public bool LacksRoom() =>
+        _layers.All.Length > GetLayerLimit(_layers, store.Options) && new MergePlanner(index, store).ChooseRoutine() is not null;
+
+    private static long GetCursorLimit(ValueStoreOptions options) => Math.Max(MinCursorBytes, 4 * options.IndexMemoryBytes);
+
+    private static long GetSize(ILayer layer) => layer is Removal removal ? removal.WrittenBytes : ((FileRun)layer).UsedBytes;
+
+    private static bool IsReadable(ILayer layer) =>
+         layer is Removal || (layer is FileRun run && !run.Files.Any(file => file.File.IsDamaged));
+
+    private IEnumerable<ILayer> GetLayers(MergeChoice choice) => _layers.All.Skip(choice.First).Take(choice.Count);
+
+    private MergeChoice? ChooseSimilar()
+    {
+        var smallBytes = Math.Max(1, store.Options.IndexMemoryBytes / SmallDivisor);
+        for (var first = 0; first < _layers.All.Length; first++)
+        {
+            MergeChoice? best = null;
+            var newerBytes = 0L;
+            for (var count = 1; count <= MaxInputs && CanBegin(new(first, count)); count++)
+            {
+                var sizeBytes = Math.Max(smallBytes, GetSize(_layers.All[first + count - 1]));
+                if (newerBytes >= Growth * sizeBytes) best = new(first, count);
+                newerBytes += sizeBytes;
+            }
+
+            if (best is not null) return best;
+        }
+
+        return null;
+    }
+
+    /// <summary>The limits of a step can rule out all merges of similar runs. Two layers always fit.</summary>
+    private MergeChoice? ChooseSmallestPair()
+    {
+        if (_layers.All.Length < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;
+        var pairs = Enumerable.Range(0, _layers.All.Length).Select(first => new MergeChoice(first, 2)).Where(CanBegin).ToList();
+        return pairs.Count > 0 ? pairs.MinBy(pair => GetLayers(pair).Sum(GetSize)) : null;
+    }
+
+    /// <summary>Returns a run whose files have the first format, and so no largest size.</summary>
+    private MergeChoice? ChooseOutdated()
+    {
+        for (var at = 0; IsBounded && at < _layers.All.Length; at++)
+        {
+            var isOutdated = _layers.All[at] is FileRun run && run.Files.Any(file => file.Summary.Format < KeyFileSummary.CurrentFormat);
+            if (isOutdated && CanBegin(new(at, 1))) return new(at, 1);
+        }
+
+        return null;
+    }
+
+    private bool CanBegin(MergeChoice choice) =>
+        choice.End <= _layers.All.Length && GetLayers(choice).All(IsReadable)
+        && !Unfinished.Any(other => other.First < choice.End && choice.First < other.End)
+        && FitsStep(choice) && HasSpare(choice) && GetNeededRoom(choice) <= RoomBytes;
+
+    /// <summary>Each input keeps one file on the disk that is partly rewritten already.</summary>
+    private bool FitsStep(MergeChoice choice)
+    {
+        var cutBytes = GetLayers(choice).OfType<FileRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));
+        return cutBytes <= (RunSet.FilesPerStep - 1) * store.IndexFileBytes && FitsMemory(choice);
+    }
+
+    private bool FitsMemory(MergeChoice choice) =>
+        choice.Count <= 2 || GetLayers(choice).OfType<FileRun>().Sum(run => run.CursorBytes) <= GetCursorLimit(store.Options);
+
+    private long GetNeededRoom(MergeChoice choice)
+    {
+        var runs = GetLayers(choice).OfType<FileRun>().ToList();
+        var allBytes = runs.Sum(run => run.UsedBytes);
+        return IsBounded ? Math.Min(allBytes, runs.Sum(run => run.LargestFileBytes) + store.IndexFileBytes) : allBytes;
+    }
+
+    /// <summary>Half of the spare room stays, because writers take it at the same time.</summary>
+    private bool HasSpare(MergeChoice choice) => GetRemovalBytes(choice) <= SpareBytes / 2;
+
+    /// <summary>A compacted removal leaves no tombstones, if no older layer remains whose keys they must hide.</summary>
+    private long GetRemovalBytes(MergeChoice choice) => GetLayers(choice).OfType<Removal>()
+        .Where(removal => removal.LastRevision >= index.Oldest || !ReachesOldest(choice))
+        .Sum(removal => removal.WrittenBytes);
+}

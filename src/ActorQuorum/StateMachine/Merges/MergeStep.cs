@@ -1,0 +1,186 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Merges;
+
+/// <summary>Adjacent layers to merge.</summary>
+/// <param name="First">The position of the newest one.</param>
+/// <param name="Count">Their number.</param>
+/// <param name="Continues">Whether the first one is the output of the earlier steps of this merge.</param>
+internal readonly record struct MergeChoice(int First, int Count, bool Continues = false)
+{
+    public int End => First + Count;
+}
+
+/// <summary>
+/// One step of a merge (docs/internals/storage.md, "Merging"). It writes the lowest keys of its inputs into one file, and cuts them off
+/// the inputs. The result is a valid index, which also says how to go on. So a merge has no state between its steps.
+/// </summary>
+/// <remarks>The new files are not deleted until this object is disposed. The published state must have them by then.</remarks>
+internal sealed class MergeStep : IDisposable
+{
+    /// <summary>The cost of a row besides its key.</summary>
+    private const int RowBytes = 8;
+
+    /// <summary>A step ends after reading this many files' worth, even if all of it was garbage. Only then can those files go.</summary>
+    private const int MaxReadFiles = 4;
+
+    private readonly ValueStore _store;
+    private readonly RunSet _index;
+    private readonly Horizon _horizon;
+    private readonly KeySizes _sizes;
+    private readonly IDisposable? _pin;
+    private RunWriter? _writer;
+    private IEnumerator<int>? _rows;
+    private long _memoryBytes;
+    private volatile bool _isDisposed;
+
+    /// <param name="store">Gets the new files.</param>
+    /// <param name="index">All layers.</param>
+    /// <param name="choice">The layers to merge.</param>
+    /// <param name="horizon">The oldest revision that must stay readable.</param>
+    public MergeStep(ValueStore store, RunSet index, MergeChoice choice, Horizon horizon)
+    {
+        _store = store;
+        _index = index;
+        _horizon = horizon;
+        _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
+        _pin = index.Pin();
+        Choice = choice;
+        Inputs = index.All[choice.First..choice.End];
+        FileBytes = store.IndexFileBytes;
+        Invariant.Check(!choice.Continues || Earlier!.PendingInputs == choice.Count - 1, "a merge continues with other inputs");
+    }
+
+    public MergeChoice Choice { get; }
+
+    public ImmutableArray<ILayer> Inputs { get; }
+
+    /// <summary>What replaces the inputs. Null until the step is complete.</summary>
+    public ImmutableArray<ILayer>? Outputs { get; private set; }
+
+    /// <summary>False makes this the only step. A tree cannot be cut, and a snapshot before feature level 9 cannot list cuts.</summary>
+    public bool IsBounded { get; init; }
+
+    /// <inheritdoc cref="RunWriter.FileBytes"/>
+    public long FileBytes { get; init; }
+
+    /// <inheritdoc cref="RunWriter.KeptFreeBytes"/>
+    public long KeptFreeBytes { get; init; }
+
+    /// <summary>If null, no value moves.</summary>
+    public ValueMover? Values { get; init; }
+
+    public bool IsDisposed => _isDisposed;
+
+    private FileRun? Earlier => Choice.Continues ? (FileRun)Inputs[0] : null;
+
+    private int FirstSource => Choice.Continues ? Choice.First + 1 : Choice.First;
+
+    /// <summary>Continues until a budget is spent, and returns the bytes spent. After an exception, it cannot continue.</summary>
+    /// <exception cref="DiskFullException">The disk has no room.</exception>
+    /// <exception cref="ValueUnavailableException">An input is damaged.</exception>
+    public long Advance(long budgetBytes)
+    {
+        try
+        {
+            _rows ??= Begin();
+            var writtenBefore = _writer!.WrittenBytes;
+            var spentBytes = 0L;
+            while (spentBytes < budgetBytes && _rows.MoveNext()) spentBytes += RowBytes + _rows.Current;
+            return Math.Max(spentBytes, _writer.WrittenBytes - writtenBefore);
+        }
+        catch (IOException failure) when (failure is DiskFullException or ValueUnavailableException)
+        {
+            _writer?.Abandon();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        _rows?.Dispose();
+        _writer?.Dispose();
+        _pin?.Dispose();
+        _store.AddUpkeepMemory(-Interlocked.Exchange(ref _memoryBytes, 0));
+        _isDisposed = true;
+    }
+
+    private IEnumerator<int> Begin()
+    {
+        // The writer holds about as much as one more input.
+        _memoryBytes = Inputs.OfType<FileRun>().Sum(run => run.CursorBytes) * (Choice.Count + 1) / Choice.Count;
+        _store.AddUpkeepMemory(_memoryBytes);
+        _writer = new(_store, _horizon, _index.From(Choice.End))
+        {
+            FileBytes = FileBytes,
+            KeptFreeBytes = KeptFreeBytes,
+            Place = Values is null ? version => ValueMover.Locate(_store, version) : Values.Place,
+        };
+        return Copy(_writer).GetEnumerator();
+    }
+
+    /// <summary>Gives the cost of each row that it reads or writes.</summary>
+    private IEnumerable<int> Copy(RunWriter writer)
+    {
+        var copiedBytes = new StoredBytes[Choice.End - FirstSource];
+        using var versions = new SortedMerge<KeyVersion>(Enumerable.Range(FirstSource, copiedBytes.Length).Select(Read), SortedMerge.ByKey);
+        byte[]? lastKey = null;
+        var lastSource = -1;
+        var readBytes = 0L;
+        while (versions.MoveNext())
+        {
+            var next = versions.Current;
+            var hasReadEnough = IsBounded && readBytes >= MaxReadFiles * FileBytes;
+            if (hasReadEnough ? writer.CanEndBefore(next) : writer.MustEndBefore(next))
+            {
+                var cut = writer.GetCutBefore(next);
+                foreach (var rowBytes in writer.EndFile(next)) yield return rowBytes;
+                if (IsBounded)
+                {
+                    Complete(writer, [.. copiedBytes.Select((bytes, source) => CutInput(FirstSource + source, cut, bytes))]);
+                    yield break;
+                }
+            }
+
+            var movedBefore = Values?.MovedBytes ?? 0;
+            writer.Add(next);
+            copiedBytes[versions.Source] += _sizes.Measure(next, withKey: versions.Source != lastSource || !next.HasKey(lastKey));
+            lastKey = next.Key;
+            lastSource = versions.Source;
+            var sizeBytes = next.Key.Length + (next.Reference is null ? next.ValueLength : 0);
+            readBytes += RowBytes + sizeBytes;
+            yield return sizeBytes + (int)((Values?.MovedBytes ?? 0) - movedBefore);
+        }
+
+        foreach (var rowBytes in writer.EndFile(next: null)) yield return rowBytes;
+        if (!HasOtherFiles()) writer.RequireFile();
+        writer.EndFileAtOnce(next: null);
+        Complete(writer, rest: []);
+    }
+
+    private IEnumerable<KeyVersion> Read(int at) => _index.All[at] is MemoryRun tree ? tree.KeptVersions(_horizon) : _index.VersionsOf(at);
+
+    private bool HasOtherFiles() =>
+        _index.All.Where((_, at) => at < FirstSource || at >= Choice.End).Any(layer => layer is FileRun { Slices.IsEmpty: false });
+
+    private ILayer CutInput(int at, Cut cut, StoredBytes copiedBytes)
+    {
+        if (_index.All[at] is not Removal removal) return ((FileRun)_index.All[at]).After(cut, copiedBytes);
+        var end = removal.LastRevision > cut.Revision ? KeyRange.After(cut.Key) : cut.Key;
+        return removal.Without(new([], end), _index.From(at + 1), _sizes);
+    }
+
+    private void Complete(RunWriter writer, ImmutableArray<ILayer> rest)
+    {
+        Values?.Flush();
+        var written = new FileRun(writer.Files);
+        var output = new FileRun([.. Earlier?.Slices ?? [], .. written.Slices], written.Bytes + (Earlier?.Bytes ?? default), rest.Length);
+        Outputs = output.Slices.IsEmpty && rest.IsEmpty ? [] : [output, .. rest];
+    }
+}

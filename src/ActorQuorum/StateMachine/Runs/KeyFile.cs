@@ -1,0 +1,222 @@
+using System.Buffers.Binary;
+using ActorQuorum.Durability.Tables;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <summary>
+/// Reads an index file (docs/internals/formats.md, "An index file"), as <see cref="IKeyRun"/> describes. <see cref="KeyFileWriter"/> writes
+/// its rows. The index uses a file through a <see cref="FileSlice"/>.
+/// </summary>
+internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary summary)
+{
+    // The flags of a version.
+    public const int IsLive = 1;
+    public const int CoversLive = 2;
+    public const int HasLease = 4;
+    public const int HasReference = 8;
+    public const int HasReplaced = 16;
+
+    private const int VerifiedBytes = 1 << 20;
+
+    /// <summary>After this many changes of other keys in one revision, a search is cheaper than reading on.</summary>
+    private const int MaxUnwanted = 256;
+
+    private readonly Table _heads = new(store, file, summary.Roots[0]);
+    private readonly Table _others = new(store, file, summary.Roots[1]);
+    private readonly Table _changes = new(store, file, summary.Roots[2]);
+    private readonly Table _leaseKeys = new(store, file, summary.Roots[3]);
+    private Func<Row, KeyVersion>? _decodeHead;
+
+    public ValueStore Store => store;
+
+    public ValueFile File => file;
+
+    public KeyFileSummary Summary => summary;
+
+    public bool HasChanges => _changes.Root.Length > 0;
+
+    public bool HasLeases => _leaseKeys.Root.Length > 0;
+
+    /// <summary>About the most memory that a scan holds: a block of a few levels, and the current key.</summary>
+    public long CursorBytes => 3L * Math.Max(summary.LargestBlockBytes, store.Options.BlockBytes);
+
+    /// <summary>Returns the start of a key in a table that sorts by a number first.</summary>
+    public static void WriteRowNumber(Span<byte> rowKey, long number) =>
+        BinaryPrimitives.WriteInt64BigEndian(rowKey, number ^ long.MinValue);
+
+    public KeyVersion? FindHead(ReadOnlySpan<byte> key) => _heads.Find(key, _decodeHead ??= DecodeHead);
+
+    public KeyVersion? Find(ReadOnlySpan<byte> key, long revision)
+    {
+        if (revision < summary.FirstRevision) return null;
+        if (FindHead(key) is { } head && head.ModRevision <= revision) return head;
+        using var rows = _others.Seek(key, revision);
+        return rows.MoveNext() && rows.Current.HasKey(key) ? Decode(rows.Current) : null;
+    }
+
+    public int CountBelow(ReadOnlySpan<byte> key)
+    {
+        using var rows = _heads.Seek(key);
+        return rows.MoveNext() ? (int)rows.Current.Fields.Signed() : summary.NetKeys;
+    }
+
+    public IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from) => Read(_heads, from, IKeyRun.Newest, keeps: true);
+
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from, long revision)
+    {
+        var heads = Read(_heads, from, revision, keeps: false);
+        return _others.Root.Length == 0 ? heads : SortedMerge.Read([heads, Read(_others, from, revision, keeps: false)], SortedMerge.ByKey);
+    }
+
+    /// <summary>Lists the changes from a revision on. Within a large revision, it skips most keys outside the range.</summary>
+    public IEnumerable<KeyChange> Changes(long fromRevision, KeyRange keys)
+    {
+        while (true)
+        {
+            using var rows = _changes.Seek(ToRowKey(fromRevision, keys.From), keeps: false);
+            KeyChange change = default;
+            for (var unwanted = 0; unwanted < MaxUnwanted;)
+            {
+                if (!rows.MoveNext()) yield break;
+                var previousRevision = change.Revision;
+                change = DecodeChange(rows.Current, out _);
+                rows.ReleaseLargeLeaf();
+                unwanted = change.Revision == previousRevision && !keys.Contains(change.Key) ? unwanted + 1 : 0;
+                yield return change;
+            }
+
+            fromRevision = keys.StartsAfter(change.Key) ? change.Revision : change.Revision + 1;
+        }
+    }
+
+    public StoredBytes MeasureHistory(long afterRevision)
+    {
+        if (afterRevision >= summary.LastRevision) return default;
+        if (afterRevision < summary.FirstChange || summary.History == default) return summary.History;
+        using var rows = _changes.Seek(ToRowKey(afterRevision + 1, []));
+        if (!rows.MoveNext()) return default;
+        DecodeChange(rows.Current, out var before);
+        return summary.History - before;
+    }
+
+    public IEnumerable<byte[]> LeaseKeys(long lease, byte[] from)
+    {
+        using var rows = _leaseKeys.Seek(ToRowKey(lease, from));
+        while (rows.MoveNext() && ReadRowNumber(rows.Current) == lease) yield return CopyRowRest(rows.Current);
+    }
+
+    /// <summary>
+    /// Returns a range with all keys whose versions cannot be read, or null. Its ends lie in intact blocks, so the keys outside it can be
+    /// read and counted. Damage to the other two tables does not count, because the versions determine them.
+    /// </summary>
+    public KeyRange? FindDamagedKeys()
+    {
+        KeyRange? damaged = null;
+        var whole = summary.GetRange();
+        foreach (var table in (ReadOnlySpan<Table>)[_heads, _others])
+        {
+            if (table.FindDamage() is not var (keyBefore, keyAfter)) continue;
+            var range = new KeyRange(keyBefore ?? whole.From, keyAfter is null ? whole.To : KeyRange.After(keyAfter));
+            damaged = damaged?.Union(range) ?? range;
+        }
+
+        return damaged;
+    }
+
+    /// <summary>Reads the file past the cache. It gives the size of each piece, and ends with null if the file is not intact.</summary>
+    public IEnumerable<int?> Verify()
+    {
+        var crc = 0u;
+        var isRead = true;
+        for (var offset = 0L; isRead && offset < summary.SizeBytes; offset += VerifiedBytes)
+        {
+            var length = (int)Math.Min(VerifiedBytes, summary.SizeBytes - offset);
+            var buffer = BufferPool.Rent(length);
+            isRead = store.Files.Read(file, offset, crc: null, buffer.AsSpan(0, length)) is null;
+            crc = Crc32C.Append(crc, buffer.AsSpan(0, length));
+            BufferPool.Return(buffer);
+            yield return length;
+        }
+
+        file.IsDamaged = !isRead || crc != summary.Crc;
+        if (file.IsDamaged) yield return null;
+    }
+
+    private static byte[] ToRowKey(long number, ReadOnlySpan<byte> rest)
+    {
+        var key = new byte[sizeof(long) + rest.Length];
+        WriteRowNumber(key, number);
+        rest.CopyTo(key.AsSpan(sizeof(long)));
+        return key;
+    }
+
+    private static long ReadRowNumber(Row row)
+    {
+        var shared = Math.Min(sizeof(long), row.Prefix.Length);
+        Span<byte> number = stackalloc byte[sizeof(long)];
+        row.Prefix[..shared].CopyTo(number);
+        row.Suffix[..(sizeof(long) - shared)].CopyTo(number[shared..]);
+        return BinaryPrimitives.ReadInt64BigEndian(number) ^ long.MinValue;
+    }
+
+    private static byte[] CopyRowRest(Row row)
+    {
+        var shared = Math.Min(sizeof(long), row.Prefix.Length);
+        return [.. row.Prefix[shared..], .. row.Suffix[(sizeof(long) - shared)..]];
+    }
+
+    private static KeyChange DecodeChange(Row row, out StoredBytes before)
+    {
+        var fields = row.Fields;
+        before = new(fields.Number(), fields.Number());
+        return new(ReadRowNumber(row), CopyRowRest(row), (int)fields.Signed(), new(fields.Number(), fields.Number()));
+    }
+
+    private IEnumerable<KeyVersion> Read(Table table, ReadOnlyMemory<byte> from, long revision, bool keeps)
+    {
+        using var rows = table.Seek(from.Span, revision, keeps);
+        KeyVersion? last = null;
+        while (rows.MoveNext())
+        {
+            last = table == _heads ? DecodeHead(rows.Current) : Decode(rows.Current, last?.Key);
+            rows.ReleaseLargeLeaf();
+            yield return last;
+        }
+    }
+
+    /// <summary>A head begins with the net number of keys before it.</summary>
+    private KeyVersion DecodeHead(Row row)
+    {
+        row.Fields.Number();
+        return Decode(row);
+    }
+
+    private KeyVersion Decode(Row row, byte[]? lastKey = null)
+    {
+        var fields = row.Fields;
+        var key = lastKey is not null && row.HasKey(lastKey) ? lastKey : row.CopyKey();
+        var flags = fields.Number();
+        var isLive = (flags & IsLive) != 0;
+        var created = isLive ? row.Revision - fields.Number() : 0;
+        var count = isLive ? fields.Number() : 0;
+        var lease = (flags & HasLease) != 0 ? fields.Number() : 0;
+        KeyVersion version;
+        if ((flags & HasReference) == 0)
+        {
+            version = KeyVersion.Restored(key, row.Revision, created, count, fields.Bytes().ToArray(), lease);
+        }
+        else
+        {
+            var reference = new ValueReference(store, fields.Number(), (int)fields.Number(), fields.Checksum());
+            version = KeyVersion.Restored(key, row.Revision, created, count, reference, lease);
+        }
+
+        version.CoversLive = (flags & CoversLive) != 0;
+        if ((flags & HasReplaced) != 0) version.Replaced = new((int)fields.Number());
+        return version;
+    }
+}

@@ -1,0 +1,222 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Tables;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <param name="Version">The version.</param>
+/// <param name="Reference">The place of its value. Null puts the value into the row.</param>
+internal readonly record struct PlacedVersion(KeyVersion Version, ValueReference? Reference);
+
+/// <summary>
+/// Writes one <see cref="KeyFile"/> from keys in ascending order. It derives the changes and the keys of leases from the versions, and
+/// holds them in memory until the file is complete.
+/// </summary>
+internal sealed class KeyFileWriter : IDisposable
+{
+    private readonly ValueStore _store;
+    private readonly BlockWriter _output;
+    private readonly TableWriter _heads;
+    private readonly TableWriter _others;
+    private readonly RowSorter _changes;
+    private readonly RowSorter _leaseKeys;
+    private readonly ArrayBufferWriter<byte> _fields = new();
+    private readonly KeyFileSummary _summary = new();
+    private readonly KeySizes _sizes;
+    private byte[]? _lastKey;
+
+    /// <param name="store">Gets the file.</param>
+    /// <param name="keptFreeBytes">The space to leave on the disk, besides the reserve.</param>
+    public KeyFileWriter(ValueStore store, long keptFreeBytes)
+    {
+        _store = store;
+        _output = new(store, keptFreeBytes);
+        _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
+        _heads = new(_output, hasFilter: true);
+        _others = new(_output);
+        _changes = new(store);
+        _leaseKeys = new(store);
+        Span<byte> format = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(format, KeyFileSummary.CurrentFormat);
+        _output.AddRaw([.. Magic, .. format]);
+    }
+
+    /// <summary>The first and the last bytes of an index file.</summary>
+    public static ReadOnlySpan<byte> Magic => "AQ-IDX\r\n"u8;
+
+    public ValueFile File => _output.File;
+
+    /// <summary>The size of the rows that wait in memory.</summary>
+    public long BufferedBytes => _changes.SizeBytes + _leaseKeys.SizeBytes;
+
+    /// <summary>About the size of the file if it ended now.</summary>
+    public long SizeBytes => _output.SizeBytes + BufferedBytes;
+
+    /// <summary>Null until the file is complete.</summary>
+    public KeyFile? Result { get; private set; }
+
+    /// <param name="versions">The versions of one key, newest first.</param>
+    /// <param name="coversLive">Whether the key is live before the last of them.</param>
+    /// <param name="replaced">That live version. It is needed only if the last version is not compacted.</param>
+    /// <param name="compacted">The oldest readable revision of the key.</param>
+    public void AddKey(ReadOnlySpan<PlacedVersion> versions, bool coversLive, Replaced replaced, long compacted)
+    {
+        var newest = versions[0].Version;
+        Invariant.Check(_lastKey is null || newest.Key.AsSpan().SequenceCompareTo(_lastKey) > 0, "an index file got its keys out of order");
+        if (_lastKey is null) _summary.LowKey = ToBound(newest.Key);
+        _lastKey = newest.Key;
+        for (var i = 0; i < versions.Length; i++)
+            AddVersion(versions[i], isNewest: i == 0, coversLive, i == versions.Length - 1 ? replaced : default);
+        if (newest.Lease != 0) _leaseKeys.Add(newest.Lease, newest.Key, []);
+        AddChanges(versions, coversLive, replaced, compacted);
+    }
+
+    /// <summary>Writes the rest in steps, and gives the size of each row. The file is then durable, and still open.</summary>
+    public IEnumerable<int> Complete()
+    {
+        _summary.Roots[0] = _heads.Complete();
+        _summary.Roots[1] = _others.Complete();
+        var changesStart = _output.SizeBytes;
+        var table = new TableWriter(_output);
+        _summary.FirstChange = _changes.Sort();
+        for (var i = 0; i < _changes.Count; i++) yield return CopyChange(i, table);
+        _summary.Roots[2] = table.Complete();
+        _summary.ChangeBytes = _output.SizeBytes - changesStart;
+
+        table = new(_output);
+        _leaseKeys.Sort();
+        for (var i = 0; i < _leaseKeys.Count; i++) yield return CopyLeaseKey(i, table);
+        _summary.Roots[3] = table.Complete();
+
+        WriteFooter();
+        _output.Complete();
+        _summary.SizeBytes = _output.SizeBytes;
+        _summary.Crc = _output.Crc;
+        Result = new(_store, File, _summary);
+    }
+
+    /// <summary>Frees the memory. The file stays.</summary>
+    public void Dispose()
+    {
+        _changes.Dispose();
+        _leaseKeys.Dispose();
+        File.EndWriting();
+    }
+
+    private static byte[] ToBound(byte[] key) => key[..Math.Min(key.Length, KeyFileSummary.MaxBoundBytes)];
+
+    private void AddVersion(in PlacedVersion placed, bool isNewest, bool coversLive, Replaced replaced)
+    {
+        var (version, reference) = placed;
+        var isHead = isNewest && (version.IsLive || coversLive);
+        var row = (isHead ? _heads : _others).Add(version.Key, version.ModRevision);
+        if (isHead)
+        {
+            row.Signed(_summary.NetKeys);
+            _summary.NetKeys += (version.IsLive ? 1 : 0) - (coversLive ? 1 : 0);
+        }
+
+        var flags = version.IsLive ? KeyFile.IsLive : 0;
+        if (coversLive) flags |= KeyFile.CoversLive;
+        if (version.Lease != 0) flags |= KeyFile.HasLease;
+        if (reference is not null) flags |= KeyFile.HasReference;
+        if (replaced.IsLive) flags |= KeyFile.HasReplaced;
+        row.Number(flags);
+        if (version.IsLive)
+        {
+            row.Number(version.ModRevision - version.CreateRevision);
+            row.Number(version.Version);
+        }
+
+        if (version.Lease != 0) row.Number(version.Lease);
+        if (reference is { } stored) AddReference(row, stored);
+        else row.Bytes(version.Value.Span);
+        if (replaced.IsLive) row.Number(replaced.Code);
+
+        _summary.Bytes += _sizes.Measure(version, withKey: isNewest);
+        _summary.FirstRevision = Math.Min(_summary.FirstRevision, version.ModRevision);
+        _summary.LastRevision = Math.Max(_summary.LastRevision, version.ModRevision);
+    }
+
+    private void AddReference(ArrayBufferWriter<byte> row, in ValueReference value)
+    {
+        row.Number(value.Location);
+        row.Number(value.Length);
+        row.Checksum(value.Crc);
+        ref var use = ref CollectionsMarshal.GetValueRefOrAddDefault(_summary.ValueFiles, ValueFiles.GetNumber(value.Location), out _);
+        use.UsedBytes += value.Length;
+        use.End = Math.Max(use.End, (uint)value.Location + value.Length);
+    }
+
+    /// <summary>Adds one change for each readable revision. A transaction can give a key several versions of one revision.</summary>
+    private void AddChanges(ReadOnlySpan<PlacedVersion> versions, bool coversLive, Replaced replaced, long compacted)
+    {
+        for (var i = 0; i < versions.Length && versions[i].Version.ModRevision >= compacted;)
+        {
+            var last = versions[i].Version;
+            StoredBytes history = default;
+            for (; i < versions.Length && versions[i].Version.ModRevision == last.ModRevision; i++)
+                                history += _sizes.MeasureHistory(
+                    versions[i].Version, i + 1 < versions.Length ? Replaced.Of(versions[i + 1].Version) : replaced);
+
+            // The version before the compacted revision is gone, but only a live key can have been deleted.
+            var wasLive = i < versions.Length ? versions[i].Version.IsLive : coversLive || (last.ModRevision == compacted && !last.IsLive);
+            _fields.ResetWrittenCount();
+            _fields.Signed((last.IsLive ? 1 : 0) - (wasLive ? 1 : 0));
+            _fields.Number(history.Keys);
+            _fields.Number(history.Values);
+            _changes.Add(last.ModRevision, last.Key, _fields.WrittenSpan);
+        }
+    }
+
+    private int CopyChange(int at, TableWriter table)
+    {
+        var key = _changes.GetRow(at, out var fields);
+        var netKeys = fields.Signed();
+        var history = new StoredBytes(fields.Number(), fields.Number());
+        var row = table.Add(key);
+        row.Number(_summary.History.Keys);
+        row.Number(_summary.History.Values);
+        row.Signed(netKeys);
+        row.Number(history.Keys);
+        row.Number(history.Values);
+        _summary.History += history;
+        return key.Length;
+    }
+
+    private int CopyLeaseKey(int at, TableWriter table)
+    {
+        var key = _leaseKeys.GetRow(at, out _);
+        table.Add(key);
+        return key.Length;
+    }
+
+    /// <summary>The footer's size and checksum are those of the bytes before it.</summary>
+    private void WriteFooter()
+    {
+        _summary.HighKey = ToBound(_lastKey ?? []);
+        _summary.LargestBlockBytes = _output.LargestBlockBytes;
+        _summary.SizeBytes = _output.SizeBytes;
+        _summary.Crc = _output.Crc;
+        var footer = new ArrayBufferWriter<byte>();
+        _summary.WriteTo(new FooterSink(footer), hasFormat: true);
+        var crc = Crc32C.Append(0, footer.WrittenSpan);
+        footer.Checksum((uint)footer.WrittenCount);
+        footer.Checksum(crc);
+        footer.Raw(Magic);
+        _output.AddRaw(footer.WrittenSpan);
+    }
+
+    private sealed class FooterSink(ArrayBufferWriter<byte> footer) : ISnapshotSink
+    {
+        public long WrittenBytes => footer.WrittenCount;
+
+        public void Write(ReadOnlySpan<byte> bytes) => footer.Raw(bytes);
+    }
+}

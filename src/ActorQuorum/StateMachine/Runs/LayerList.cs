@@ -1,0 +1,106 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <summary>Writes and reads the layers of an index in a snapshot (docs/internals/formats.md, "The list of files").</summary>
+internal static class LayerList
+{
+    private const int End = 0;
+    private const int RunKind = 1;
+    private const int RemovalKind = 2;
+
+    public static void Write(ReferenceWriter sink, RunSet layers)
+    {
+        foreach (var layer in layers.All)
+        {
+            sink.WriteNumber(layer is Removal ? RemovalKind : RunKind);
+            if (layer is Removal removal) removal.WriteTo(sink);
+            else WriteRun(sink, (FileRun)layer);
+        }
+
+        sink.WriteNumber(End);
+    }
+
+    public static RunSet Read(ReferenceReader source)
+    {
+        List<ILayer> layers = [];
+        for (var kind = source.ReadNumber(); kind != End; kind = source.ReadNumber())
+        {
+            layers.Add(kind switch
+            {
+                RunKind => ReadRun(source),
+                RemovalKind => Removal.Read(source),
+                _ => throw source.Damaged($"its index has a layer of kind {kind}, which does not exist"),
+            });
+        }
+
+        for (var at = 0; at < layers.Count; at++)
+            if (layers[at] is FileRun run && run.PendingInputs >= layers.Count - at)
+                throw source.Damaged("a merge in its index has inputs that do not exist");
+        return new([.. layers]);
+    }
+
+    /// <summary>Writes the list of feature levels 7 and 8, in which each file is a run by itself.</summary>
+    public static void WriteWholeFiles(ReferenceWriter sink, RunSet layers)
+    {
+        var areWhole = layers.All.All(layer => layer is FileRun run && run.Slices.All(slice => slice.IsWhole));
+        Invariant.Check(areWhole, "the index has a layer that its feature level cannot list");
+        foreach (var file in layers.Files) WriteFile(sink, file, hasFormat: false);
+        sink.WriteNumber(End);
+    }
+
+    /// <summary>Reads that list, and joins the files that follow each other in key order to one run again.</summary>
+    public static RunSet ReadWholeFiles(ReferenceReader source)
+    {
+        List<List<KeyFile>> runs = [];
+        for (var number = source.ReadCount(); number != End; number = source.ReadCount())
+        {
+            var file = ReadFile(source, number, hasFormat: false);
+            if (runs is [.., [.., var last]] && last.Summary.GetRange().EndsBefore(file.Summary.LowKey)) runs[^1].Add(file);
+            else runs.Add([file]);
+        }
+
+        return new([.. runs.Select(files => new FileRun(files))]);
+    }
+
+    private static void WriteRun(ReferenceWriter sink, FileRun run)
+    {
+        sink.WriteNumber(run.PendingInputs);
+        sink.WriteSizes(run.Bytes);
+        foreach (var slice in run.Slices)
+        {
+            WriteFile(sink, slice.File, hasFormat: true);
+            slice.WriteTo(sink);
+        }
+
+        sink.WriteNumber(End);
+    }
+
+    private static FileRun ReadRun(ReferenceReader source)
+    {
+        var pendingInputs = source.ReadCount();
+        var bytes = source.ReadSizes();
+        var slices = ImmutableArray.CreateBuilder<FileSlice>();
+        for (var number = source.ReadCount(); number != End; number = source.ReadCount())
+            slices.Add(FileSlice.Read(source, ReadFile(source, number, hasFormat: true)));
+        return new(slices.ToImmutable(), bytes, pendingInputs);
+    }
+
+    private static void WriteFile(ReferenceWriter sink, KeyFile file, bool hasFormat)
+    {
+        sink.WriteNumber(file.File.Number);
+        file.Summary.WriteTo(sink, hasFormat);
+        sink.References.Files.UnionWith(file.Summary.ValueFiles.Keys.Append(file.File.Number));
+    }
+
+    private static KeyFile ReadFile(ReferenceReader source, int number, bool hasFormat)
+    {
+        var summary = KeyFileSummary.Read(source, hasFormat);
+        foreach (var (valueFile, use) in summary.ValueFiles) source.OpenValueFile(ValueFiles.ToLocation(valueFile, 0), (int)use.End);
+        source.References.Files.Add(number);
+        return new(source.Values!, source.Values!.Files.OpenIndex(number, summary.SizeBytes), summary);
+    }
+}

@@ -1,0 +1,201 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <summary>A range of a <see cref="Removal"/>. The ranges are short, so cutting one, or counting within one, reads few keys.</summary>
+/// <param name="Keys">The range.</param>
+/// <param name="Count">The number of deleted keys in it.</param>
+/// <param name="TombstoneBytes">The size of their tombstones, as <see cref="StoredBytes.Keys"/> counts it.</param>
+/// <param name="History">The size that compacting the deletes frees.</param>
+internal readonly record struct RemovedSpan(KeyRange Keys, int Count = 0, long TombstoneBytes = 0, StoredBytes History = default)
+{
+    public RemovedSpan With(KeyVersion tombstone, KeySizes sizes) => new(
+        Keys, Count + 1, TombstoneBytes + sizes.Measure(tombstone, withKey: true).Keys,
+        History + sizes.MeasureHistory(tombstone, tombstone.Replaced));
+}
+
+/// <summary>
+/// A layer that records a large delete in constant room. It deletes the keys in its ranges that are live below it: all of them, or those
+/// of one lease. It stores no tombstones, but derives them from the layers below, so watches still get each event. The merge that
+/// takes it in writes the tombstones, or drops them together with their keys if they are compacted.
+/// </summary>
+internal sealed class Removal : ILayer
+{
+    // A listing holds one batch, and no open files, because each removal in an index reads all layers below it.
+    private const int MinBatchKeys = 16;
+    private const int MaxBatchKeys = 1024;
+    private const int MaxBatchBytes = 256 << 10;
+
+    /// <summary>The number of deleted keys before each span, and in all of them.</summary>
+    private readonly int[] _countsBefore;
+
+    private readonly StoredBytes _history;
+
+    /// <param name="revision">The revision of the deletes.</param>
+    /// <param name="lease">The lease whose keys are deleted, or zero for all keys.</param>
+    /// <param name="spans">The ranges, in order and without overlap.</param>
+    public Removal(long revision, long lease, ImmutableArray<RemovedSpan> spans)
+    {
+        LastRevision = revision;
+        Lease = lease;
+        Spans = spans;
+        Invariant.Check(AreOrdered(spans), $"the ranges that revision {revision} deletes overlap");
+        _countsBefore = new int[spans.Length + 1];
+        for (var i = 0; i < spans.Length; i++)
+        {
+            _countsBefore[i + 1] = _countsBefore[i] + spans[i].Count;
+            _history += spans[i].History;
+            Bytes += new StoredBytes(spans[i].TombstoneBytes, 0);
+        }
+    }
+
+    public long LastRevision { get; }
+
+    public long Lease { get; }
+
+    public ImmutableArray<RemovedSpan> Spans { get; }
+
+    public int NetKeys => -_countsBefore[^1];
+
+    /// <summary>The size that the tombstones would have.</summary>
+    public StoredBytes Bytes { get; }
+
+    /// <summary>An upper bound for the room that the tombstones take in files. Those store each key twice.</summary>
+    public long WrittenBytes => 2 * KeySizes.ToWrittenBytes(Bytes.Keys, -NetKeys);
+
+    /// <summary>Reads what <see cref="WriteTo"/> has written.</summary>
+    public static Removal Read(ISnapshotSource source)
+    {
+        var revision = source.ReadNumber();
+        var lease = source.ReadId();
+        var spans = ImmutableArray.CreateBuilder<RemovedSpan>();
+        for (var left = source.ReadCount(); left > 0; left--)
+            spans.Add(new(source.ReadRange(), source.ReadCount(), source.ReadNumber(), source.ReadSizes()));
+        var all = spans.ToImmutable();
+        return AreOrdered(all) ? new(revision, lease, all) : throw source.Damaged("the ranges of a delete overlap");
+    }
+
+    public static KeyVersion ToTombstone(KeyVersion deleted, long revision)
+    {
+        var tombstone = KeyVersion.Restored(deleted.Key, revision, 0, 0, ReadOnlyMemory<byte>.Empty, 0);
+        tombstone.Cover(deleted);
+        return tombstone;
+    }
+
+    public void WriteTo(ISnapshotSink sink)
+    {
+        sink.WriteNumber(LastRevision);
+        sink.WriteId(Lease);
+        sink.WriteNumber(Spans.Length);
+        foreach (var span in Spans)
+        {
+            sink.WriteRange(span.Keys);
+            sink.WriteNumbers(span.Count, span.TombstoneBytes);
+            sink.WriteSizes(span.History);
+        }
+    }
+
+    public StoredBytes MeasureHistory(long afterRevision) => afterRevision < LastRevision ? _history : default;
+
+    /// <summary>Whether the removal deletes a live version from the layers below it.</summary>
+    public bool Deletes(KeyVersion version)
+    {
+        if (Lease != 0 && version.Lease != Lease) return false;
+        var at = FindSpan(version.Key);
+        return at < Spans.Length && !Spans[at].Keys.StartsAfter(version.Key);
+    }
+
+    /// <summary>Returns the number of deleted keys in the spans that end before a key.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="spanStart">The start of the span that contains the key, or null.</param>
+    public int CountSpansBelow(ReadOnlySpan<byte> key, out byte[]? spanStart)
+    {
+        var at = FindSpan(key);
+        spanStart = at < Spans.Length && !Spans[at].Keys.StartsAfter(key) ? Spans[at].Keys.From : null;
+        return _countsBefore[at];
+    }
+
+    /// <summary>Lists the tombstones within a range, in key order.</summary>
+    public IEnumerable<KeyVersion> Tombstones(RunSet below, KeyRange keys)
+    {
+        List<KeyVersion> batch = [];
+        var batchKeys = MinBatchKeys;
+        for (var at = FindSpan(keys.From); at < Spans.Length && !keys.EndsBefore(Spans[at].Keys.From); at++)
+        {
+            var rest = Spans[at].Keys.Intersect(keys);
+            for (var hasMore = true; hasMore; batchKeys = Math.Min(2 * batchKeys, MaxBatchKeys))
+            {
+                hasMore = ReadBatch(below.ListLive(rest, Lease), batchKeys, batch);
+                foreach (var deleted in batch) yield return ToTombstone(deleted, LastRevision);
+                if (hasMore) rest = rest with { From = KeyRange.After(batch[^1].Key) };
+            }
+        }
+    }
+
+    /// <summary>Returns the removal without a range of keys. It reads what remains of the spans that the range divides.</summary>
+    public Removal Without(KeyRange keys, RunSet below, KeySizes sizes)
+    {
+        var spans = Spans.SelectMany(span => span.Keys.Overlaps(keys) ? span.Keys.Except(keys).Select(Measure) : [span]);
+        return new(LastRevision, Lease, [.. spans.Where(span => span.Count > 0)]);
+
+        RemovedSpan Measure(KeyRange part) =>
+            Tombstones(below, part).Aggregate(new RemovedSpan(part), (span, tombstone) => span.With(tombstone, sizes));
+    }
+
+    /// <summary>Returns the removal with further spans, which must not overlap its own.</summary>
+    public Removal With(IEnumerable<RemovedSpan> added)
+    {
+        var spans = SortedMerge.Read([Spans, added], static (left, right) => left.Keys.From.AsSpan().SequenceCompareTo(right.Keys.From));
+        return new(LastRevision, Lease, [.. spans]);
+    }
+
+    /// <summary>Returns the parts of a range that no span covers.</summary>
+    public IEnumerable<KeyRange> FindGaps(KeyRange keys)
+    {
+        for (var at = FindSpan(keys.From); at < Spans.Length && Spans[at].Keys.Overlaps(keys); at++)
+        {
+            var span = Spans[at].Keys;
+            if (span.StartsAfter(keys.From)) yield return keys with { To = span.From };
+            if (span.To is null) yield break;
+            keys = keys with { From = span.To };
+        }
+
+        if (!keys.IsEmpty) yield return keys;
+    }
+
+    private static bool AreOrdered(ImmutableArray<RemovedSpan> spans) =>
+        Enumerable.Range(0, spans.Length).All(i => !spans[i].Keys.IsEmpty && (i == 0 || spans[i - 1].Keys.EndsBefore(spans[i].Keys.From)));
+
+    /// <summary>Returns true if more keys may follow.</summary>
+    private static bool ReadBatch(IEnumerable<KeyVersion> keys, int maxKeys, List<KeyVersion> batch)
+    {
+        batch.Clear();
+        var sizeBytes = 0;
+        foreach (var version in keys)
+        {
+            batch.Add(version);
+            sizeBytes += version.Key.Length;
+            if (batch.Count == maxKeys || sizeBytes >= MaxBatchBytes) return true;
+        }
+
+        return false;
+    }
+
+    /// <summary>Returns the first span that does not end before a key.</summary>
+    private int FindSpan(ReadOnlySpan<byte> key)
+    {
+        var low = 0;
+        var high = Spans.Length;
+        while (low < high)
+        {
+            var middle = (low + high) >>> 1;
+            if (Spans[middle].Keys.EndsBefore(key)) low = middle + 1;
+            else high = middle;
+        }
+
+        return low;
+    }
+}

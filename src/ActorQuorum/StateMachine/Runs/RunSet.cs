@@ -1,0 +1,262 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <summary>The layers of the index down to the oldest, newest first, read as one. Immutable.</summary>
+internal sealed class RunSet
+{
+    /// <summary>The most files that a merge can have partly rewritten, and the one that it writes.</summary>
+    public const int FilesPerStep = 9;
+
+    private long _stepBytes = -1;
+
+    public RunSet(ImmutableArray<ILayer> layers)
+    {
+        All = layers;
+        foreach (var layer in layers)
+        {
+            if (layer is FileRun run)
+            {
+                FileBytes += run.FileBytes;
+                UsedBytes += run.UsedBytes;
+                CursorBytes += run.CursorBytes;
+            }
+            else if (layer is Removal)
+            {
+                HasRemovals = true;
+            }
+            else
+            {
+                MemoryBytes += layer.Bytes.Keys;
+                HasTrees = true;
+            }
+        }
+    }
+
+    public static RunSet Empty { get; } = new([]);
+
+    public ImmutableArray<ILayer> All { get; }
+
+    public ImmutableArray<KeyFile> Files => field.IsDefault ? field = [.. All.OfType<FileRun>().SelectMany(run => run.Files)] : field;
+
+    /// <summary>A cache for lookups. Use it only on the layers of an index, and not on a temporary set.</summary>
+    public FoundKeys Found => field ??= new(this);
+
+    public bool IsEmpty => All.IsEmpty;
+
+    public bool HasRemovals { get; }
+
+    /// <summary>Whether trees wait to be written.</summary>
+    public bool HasTrees { get; }
+
+    public int NetKeys => All.Sum(layer => layer.NetKeys);
+
+    /// <summary>The memory of the trees that wait to be written.</summary>
+    public long MemoryBytes { get; }
+
+    public long FileBytes { get; }
+
+    /// <inheritdoc cref="FileRun.UsedBytes"/>
+    public long UsedBytes { get; }
+
+    /// <summary>About the most memory that a scan of all runs holds.</summary>
+    public long CursorBytes { get; }
+
+    /// <summary>The room that a merge needs. It does not grow with the index, because the files have a largest size.</summary>
+    public long StepBytes
+    {
+        get
+        {
+            if (_stepBytes < 0) _stepBytes = Files.Select(file => file.Summary.SizeBytes).OrderDescending().Take(FilesPerStep).Sum();
+            return _stepBytes;
+        }
+    }
+
+    /// <summary>A file that must be replaced, or null.</summary>
+    public ValueFile? Damaged
+    {
+        get
+        {
+            foreach (var file in Files)
+                if (file.File.IsDamaged || file.File.IsBeyondHealing)
+                    return file.File;
+            return null;
+        }
+    }
+
+    public RunSet WithNewest(ILayer layer) => new([layer, .. All]);
+
+    /// <summary>Returns the layers from a position on.</summary>
+    public RunSet From(int at) => new(All[at..]);
+
+    /// <summary>Returns the position of adjacent layers, or -1. A transfer can bring some layers back, so all must be compared.</summary>
+    public int IndexOf(ImmutableArray<ILayer> adjacent)
+    {
+        var at = All.IndexOf(adjacent[0]);
+        return at >= 0 && All.AsSpan()[at..].StartsWith(adjacent.AsSpan()) ? at : -1;
+    }
+
+    /// <summary>Replaces adjacent layers by others with the same content. Nothing changes if they belong to another index.</summary>
+    public RunSet Replace(ImmutableArray<ILayer> inputs, ImmutableArray<ILayer> outputs)
+    {
+        var at = IndexOf(inputs);
+        if (at < 0) return this;
+        var before = inputs.Sum(layer => layer.NetKeys);
+        var after = outputs.Sum(layer => layer.NetKeys);
+        Invariant.Check(before == after, $"a merge has changed the net number of keys from {before} to {after}");
+
+        // An unfinished merge that has lost some of its inputs ends where it is. Its layers are right by themselves.
+        var newer = All[..at].Select((layer, i) =>
+            layer is FileRun { PendingInputs: > 0 } run && i + run.PendingInputs >= at ? new FileRun(run.Slices, run.Bytes) : layer);
+        return new([.. newer, .. outputs, .. All[(at + inputs.Length)..]]);
+    }
+
+    /// <summary>Keeps the files until the result is disposed. Other readers can find them gone, and then take a newer view.</summary>
+    public IDisposable? Pin() => Files.IsEmpty ? null : new Pinned(Files);
+
+    /// <summary>Reads all files, and returns the path of a damaged one, or null.</summary>
+    public string? FindDamaged() =>
+        Files.Where(file => file.Verify().Contains(null)).Select(file => file.Store.Files.GetPath(file.File.Number)).FirstOrDefault();
+
+    public KeyVersion? FindLive(ReadOnlySpan<byte> key)
+    {
+        for (var at = 0; at < All.Length; at++)
+        {
+            if (All[at] is Removal || ((IKeyRun)All[at]).FindHead(key) is not { } head) continue;
+            return head.IsLive && FindRemoval(head, at, IKeyRun.Newest) is null ? head : null;
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc cref="IKeyRun.Find"/>
+    public KeyVersion? Find(ReadOnlySpan<byte> key, long revision)
+    {
+        for (var at = 0; at < All.Length; at++)
+        {
+            if (All[at] is Removal || ((IKeyRun)All[at]).Find(key, revision) is not { } version) continue;
+            var removal = version.IsLive ? FindRemoval(version, at, revision) : null;
+            return removal is null ? version : Removal.ToTombstone(version, removal.LastRevision);
+        }
+
+        return null;
+    }
+
+    /// <summary>Lists a key's versions of exactly one revision, newest first.</summary>
+    public IEnumerable<KeyVersion> FindAll(byte[] key, long revision) => Enumerable.Range(0, All.Length)
+        .Where(at => All[at].LastRevision >= revision)
+        .SelectMany(at => FindAllIn(at, key, revision));
+
+    /// <summary>Returns the removal that has deleted a live version up to a revision, or null.</summary>
+    /// <param name="version">The key's newest version up to that revision.</param>
+    /// <param name="layer">The position of its run.</param>
+    /// <param name="revision">The revision.</param>
+    public Removal? FindRemoval(KeyVersion version, int layer, long revision)
+    {
+        for (var at = layer - 1; at >= 0 && HasRemovals; at--)
+            if (All[at] is Removal removal && removal.LastRevision <= revision && removal.Deletes(version))
+                return removal;
+        return null;
+    }
+
+    /// <summary>Returns the number of live keys below a key, without visiting them.</summary>
+    public int CountBelow(ReadOnlySpan<byte> key)
+    {
+        var count = 0;
+        for (var at = 0; at < All.Length; at++)
+        {
+            if (All[at] is not Removal removal)
+            {
+                count += ((IKeyRun)All[at]).CountBelow(key);
+                continue;
+            }
+
+            count -= removal.CountSpansBelow(key, out var spanStart);
+            if (spanStart is null) continue;
+
+            // If all keys of the span are deleted, the older layers count only up to its start.
+            if (removal.Lease == 0) key = spanStart;
+            else count -= From(at + 1).ListLive(new(spanStart, key.ToArray()), removal.Lease).Count();
+        }
+
+        return count;
+    }
+
+    /// <inheritdoc cref="IKeyRun.Versions"/>
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = IKeyRun.Newest) =>
+        SortedMerge.Read(Enumerable.Range(0, All.Length).Select(at => VersionsOf(at, from, revision)), SortedMerge.ByKey);
+
+    /// <summary>Like <see cref="Versions"/>, for the layer at one position.</summary>
+    public IEnumerable<KeyVersion> VersionsOf(int at, ReadOnlyMemory<byte> from = default, long revision = IKeyRun.Newest)
+    {
+        if (All[at] is not Removal removal) return ((IKeyRun)All[at]).Versions(from, revision);
+        var first = removal.LastRevision > revision ? KeyRange.After(from.Span) : from.ToArray();
+        return removal.Tombstones(From(at + 1), new(first, null));
+    }
+
+    /// <summary>Like <see cref="Versions"/>, but it leaves out the layers that end before a revision.</summary>
+    public IEnumerable<KeyVersion> VersionsSince(long revision) => SortedMerge.Read(
+        Enumerable.Range(0, All.Length).Where(at => All[at].LastRevision >= revision).Select(at => VersionsOf(at)), SortedMerge.ByKey);
+
+    /// <inheritdoc cref="IKeyRun.Changes"/>
+    public IEnumerable<KeyChange> Changes(long fromRevision, KeyRange keys) => SortedMerge.Read(
+        Enumerable.Range(0, All.Length).Where(at => All[at].LastRevision >= fromRevision).Select(at => ChangesOf(at, fromRevision, keys)),
+        static (left, right) => left.CompareTo(right));
+
+    /// <inheritdoc cref="ILayer.MeasureHistory"/>
+    public StoredBytes MeasureHistory(long afterRevision) =>
+        All.Aggregate(default(StoredBytes), (sum, layer) => sum + layer.MeasureHistory(afterRevision));
+
+    /// <summary>Lists the newest versions of the live keys in a range: those of one lease, or all if the lease is zero.</summary>
+    public IEnumerable<KeyVersion> ListLive(KeyRange keys, long lease) => lease == 0 ? this.ScanNewest(keys) : ListLeaseKeys(keys, lease);
+
+    private IEnumerable<KeyVersion> FindAllIn(int at, byte[] key, long revision)
+    {
+        if (All[at] is Removal removal)
+        {
+            var deleted = removal.LastRevision == revision ? From(at + 1).FindLive(key) : null;
+            return deleted is not null && removal.Deletes(deleted) ? [Removal.ToTombstone(deleted, revision)] : [];
+        }
+
+        var run = (IKeyRun)All[at];
+        if (run.Find(key, revision)?.ModRevision != revision) return [];
+        return run.Versions(key, revision).TakeWhile(version => version.ModRevision == revision && version.HasKey(key));
+    }
+
+    private IEnumerable<KeyVersion> ListLeaseKeys(KeyRange keys, long lease)
+    {
+        var attached = All.OfType<IKeyRun>().Select(run => run.LeaseKeys(lease, keys.From));
+        byte[]? previous = null;
+        foreach (var key in SortedMerge.Read(attached, static (left, right) => left.AsSpan().SequenceCompareTo(right)))
+        {
+            if (keys.EndsBefore(key)) yield break;
+            if (previous is not null && key.AsSpan().SequenceEqual(previous)) continue;
+            previous = key;
+            if (FindLive(key) is { } newest && newest.Lease == lease) yield return newest;
+        }
+    }
+
+    /// <summary>The changes of a removal leave out <see cref="KeyChange.History"/>, because its spans have the sums.</summary>
+    private IEnumerable<KeyChange> ChangesOf(int at, long fromRevision, KeyRange keys) => All[at] is Removal removal
+        ? removal.Tombstones(From(at + 1), keys).Select(tombstone => new KeyChange(tombstone.ModRevision, tombstone.Key, -1, default))
+        : ((IKeyRun)All[at]).Changes(fromRevision, keys);
+
+    private sealed class Pinned : IDisposable
+    {
+        private ImmutableArray<KeyFile> _files;
+
+        public Pinned(ImmutableArray<KeyFile> files)
+        {
+            _files = files;
+            foreach (var file in files) file.File.AddReaders(1);
+        }
+
+        public void Dispose()
+        {
+            foreach (var file in ImmutableInterlocked.InterlockedExchange(ref _files, [])) file.File.AddReaders(-1);
+        }
+    }
+}
