@@ -118,6 +118,23 @@ tests:
           - { labels: '{alertname="ActorQuorumWritesRefused", instance="a", severity="critical"}', value: 1 }
           - { labels: '{alertname="ActorQuorumWritesRefused", instance="b", severity="critical"}', value: 1 }
 
+  - name: blocked upkeep is critical, and a backlog is a warning only if it lasts
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="upkeep-blocked"}', values: 0 1 0 1x10 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="index-backlog"}', values: 1x10 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="index-backlog"}', values: 1x3 0 1x6 }
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: []
+      - expr: count by (alertname, instance, severity) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumUpkeepBlocked", instance="a", severity="critical"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumIndexBacklog", instance="b", severity="warning"}', value: 1 }
+
   - name: one store nears its disk quota, and another has none, but finds damage
     interval: 1m
     input_series:
@@ -146,6 +163,7 @@ tests:
       - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="cannot-catch-up"}', values: 1x20 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="disk-nearly-full"}', values: 1x20 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="starting"}', values: 0x9 1x10 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="damaged-index"}', values: 1x20 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 18m
@@ -154,6 +172,7 @@ tests:
           - { labels: '{alertname="ActorQuorumMemberBehind", instance="a"}', value: 1 }
           - { labels: '{alertname="ActorQuorumCannotCatchUp", instance="b"}', value: 1 }
           - { labels: '{alertname="ActorQuorumResourceNearlyFull", instance="b"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumDamagedIndex", instance="c"}', value: 1 }
 
   - name: one disk is slow
     interval: 1m

@@ -87,6 +87,22 @@ groups:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}, so the cluster refuses writes."
           description: Run aq doctor to see which quota or disk is full. Delete keys or events, or raise that limit.
 
+      - alert: ActorQuorumUpkeepBlocked
+        expr: actorquorum_problem{kind="upkeep-blocked"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has no room for a snapshot or a merge, so it cannot free disk space."
+          description: Remove other files from its disk or enlarge it, or delete keys and compact. Run aq doctor for details.
+
+      - alert: ActorQuorumIndexBacklog
+        expr: actorquorum_problem{kind="index-backlog"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The upkeep of the key index on {{ $labels.instance }} is behind, which can slow writes."
+          description: Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or write less. Run aq doctor for details.
+
       - alert: ActorQuorumStoreNearlyFull
         expr: actorquorum_state_size_bytes / actorquorum_state_quota_bytes > 0.9
         for: 10m
@@ -118,8 +134,16 @@ groups:
           summary: "{{ $labels.instance }} has values that no member can supply."
           description: Overwrite or delete their keys, or restore a backup. Run aq doctor, and look for the keys in the log of the member.
 
+      - alert: ActorQuorumDamagedIndex
+        expr: actorquorum_problem{kind="damaged-index"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a damaged index file, and has not repaired it."
+          description: Check its disk, and start any member that is down. Run aq doctor to see whether another member can supply the keys.
+
       - alert: ActorQuorumCannotCatchUp
-        expr: actorquorum_problem{kind=~"cannot-catch-up|damaged-index"} == 1
+        expr: actorquorum_problem{kind="cannot-catch-up"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
