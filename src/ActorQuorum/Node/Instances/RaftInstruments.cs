@@ -130,7 +130,9 @@ internal sealed class RaftInstruments : IDisposable
         Gauge(
             "actorquorum.disk.limit", "By", "The disk.needed at which puts are refused, by the smallest known disk, or 0 without one.",
             () => _actors().Replica.Disk is { ClusterLimitBytes: < long.MaxValue and var limitBytes } ? limitBytes : 0);
-        Gauge("actorquorum.disk.needed", "By", "Disk space needed: store.size, with keys twice.", () => View.State.FootprintBytes);
+        Gauge(
+            "actorquorum.disk.needed", "By", "Disk space needed for the values, the keys, and one step of a merge.",
+            () => View.State.FootprintBytes);
         Gauge("actorquorum.descriptors.used", "{descriptor}", "Open descriptors, on Linux.", () => _actors().Replica.Descriptors.Count());
         Gauge(
             "actorquorum.descriptors.limit", "{descriptor}", "The limit for open file descriptors, or 0 if none is known.",
