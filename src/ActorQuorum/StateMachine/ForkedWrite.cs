@@ -1,5 +1,4 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Transactions;
 

@@ -11,7 +11,9 @@ namespace ActorQuorum.StateMachine;
 /// <param name="head">The head of the state.</param>
 /// <param name="earlier">The snapshot that the versions continue, or null if they are complete.</param>
 /// <param name="current">The node's state. Values that it has too are not written again.</param>
+#pragma warning disable CA1001 // Release disposes the writer, once the published state has its files.
 internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHead head, FileList? earlier, KeyIndexRoot? current = null)
+#pragma warning restore CA1001
 {
     private readonly RunWriter _writer = new(store, head.Horizon, earlier?.Runs ?? RunSet.Empty);
     private readonly Dictionary<long, int> _keysByLease = new(earlier?.KeysByLease ?? []);

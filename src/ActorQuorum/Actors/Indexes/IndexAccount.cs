@@ -116,7 +116,7 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
         if (!differs || taker.DraftIndex is not null) return;
 
         // A snapshot cannot replace one of the same entry while that is being read.
-                var newest = disk.Snapshots.Newest;
+        var newest = disk.Snapshots.Newest;
         if (newest?.Header.Index == node.View.State.AppliedIndex && disk.Snapshots.IsBeingRead(newest)) return;
 
         var isUrgent = replacedBytes >= MaxReplacedFiles * _values.IndexFileBytes

@@ -3,7 +3,6 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Runs;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;

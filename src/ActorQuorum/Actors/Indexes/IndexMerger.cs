@@ -28,7 +28,9 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 /// Runs one <see cref="MergeStep"/> after another, at a limited rate (docs/internals/storage.md, "Merging"). It chooses each step anew from
 /// the published index, so several merges take turns, and a merge continues after a restart.
 /// </summary>
+#pragma warning disable CA1001 // A step is disposed when it is published or given up. When the node stops, the store closes its files.
 internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, BlockedUpkeep blocked)
+#pragma warning restore CA1001
 {
     private const int MaxLayersAtStart = 20;
 

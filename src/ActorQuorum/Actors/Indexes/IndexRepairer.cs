@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
@@ -17,7 +16,9 @@ namespace ActorQuorum.Actors.Indexes;
 /// Runs a <see cref="RangeRepair"/> for a damaged index file. It asks the other members in turn for the lost keys, one page at a time.
 /// <see cref="RangeDonor"/> answers there.
 /// </summary>
+#pragma warning disable CA1001 // A repair is disposed when it is published or fails. When the node stops, the store closes its files.
 internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexMerger merger)
+#pragma warning restore CA1001
 {
     private const int MaxFailures = 3;
 
@@ -61,7 +62,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         if (damaged is null) _failures = 0;
         IsActive = damaged is not null && !isReceivingSnapshot && context.Now >= _retryAt;
         if (!IsActive || !merger.IsAtRest) return;
-                var isBlocked = node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+        var isBlocked = node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
         if (index.Older.HasTrees && damaged is { IsBeyondHealing: false } && !isBlocked) return;
         if (index.Older.HasTrees || damaged!.IsBeyondHealing || values.Damaged.Lost.WantedSnapshotIndex > 0) GiveUp();
         else Run(() => _repair = new(values, index), OnBegun);

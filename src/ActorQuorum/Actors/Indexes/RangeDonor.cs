@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;

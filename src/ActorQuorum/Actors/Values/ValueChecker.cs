@@ -4,7 +4,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using Akka.Actor;
 

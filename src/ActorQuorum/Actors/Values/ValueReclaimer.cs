@@ -3,7 +3,6 @@ using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;

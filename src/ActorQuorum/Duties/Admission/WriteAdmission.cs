@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
-using ActorQuorum.Core;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
@@ -34,7 +33,7 @@ internal static class WriteClasses
     {
         if (kind == CommandKind.LeaseGrant || (request.Length <= MaxLockBytes && IsLock(kind, request, leases))) return WriteClass.Lock;
         if (RequestCost.NeedsSpace(kind, request)) return WriteClass.Write;
-                var deletes = kind is CommandKind.DeleteRange or CommandKind.Txn or CommandKind.LeaseRevoke or CommandKind.DeleteEvents
+        var deletes = kind is CommandKind.DeleteRange or CommandKind.Txn or CommandKind.LeaseRevoke or CommandKind.DeleteEvents
             or CommandKind.TrimEvents;
         return deletes ? WriteClass.Delete : WriteClass.Free;
     }

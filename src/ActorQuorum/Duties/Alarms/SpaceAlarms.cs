@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
@@ -7,7 +6,6 @@ using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
 

@@ -358,7 +358,7 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     private bool HasInTree(KeyRange keys) =>
-         _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
+        _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
 
     /// <summary>Seals a fork's tree together with its revision in progress. The first such tree has the history of the origin.</summary>
     private void SealRevision()

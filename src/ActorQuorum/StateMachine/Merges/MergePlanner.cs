@@ -95,7 +95,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     private static long GetSize(ILayer layer) => layer is Removal removal ? removal.WrittenBytes : ((FileRun)layer).UsedBytes;
 
     private static bool IsReadable(ILayer layer) =>
-         layer is Removal || (layer is FileRun run && !run.Files.Any(file => file.File.IsDamaged));
+        layer is Removal || (layer is FileRun run && !run.Files.Any(file => file.File.IsDamaged));
 
     private IEnumerable<ILayer> GetLayers(MergeChoice choice) => _layers.All.Skip(choice.First).Take(choice.Count);
 
