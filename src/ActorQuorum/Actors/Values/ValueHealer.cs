@@ -47,6 +47,8 @@ internal sealed class ValueHealer(ActorHost context, Replica node, UpkeepDisk di
             _givenUp.Clear();
         }
 
+        // The reply may be the message that is arriving. Another request would discard it, and queue a copy behind it.
+        if (_request is { } open && node.Peers.IsReceivingSlowly) _request = open with { SentAt = context.Now };
         if (_isWriting || values.Damaged.Count == 0 || context.Now - _request?.SentAt < s_replyTimeout) return;
         _request = null;
         var attempts = values.Damaged.List().ConvertAll(GetAttempt);
