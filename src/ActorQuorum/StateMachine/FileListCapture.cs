@@ -19,7 +19,9 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     private readonly long _holdCount = store?.Files.HoldCount ?? 0;
     private readonly List<ValueFile> _complete = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
     private RunSet _runs = index.Older;
-    private MergeStep? _step;
+        private MergeStep? _step;
+    private bool _rewritesAll;
+
 
     public bool AllowsReferences => true;
 
@@ -46,7 +48,11 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     public void OnPlaced(SnapshotReferences references)
     {
         // A received snapshot may have taken over some of the files.
-        if (store?.Files.HoldCount != _holdCount) return;
+                if (store?.Files.HoldCount != _holdCount) return;
+
+        // If a merge has ended in the meantime, the state keeps its old files, and they can refer to more value files.
+        if (_rewritesAll) return;
+
         foreach (var file in _complete.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
     }
 
@@ -58,12 +64,22 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
 
     private void WriteToFiles(ILayer layer, long budgetBytes)
     {
-        _step ??= new(store!, _runs, new(_runs.All.IndexOf(layer), Count: 1), index.Horizon);
+        _step ??= new(store!, _runs, Choose(layer), index.Horizon);
         IndexBytes += _step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
         if (_step.Outputs is not { } outputs) return;
         _pins.Add(new RunSet(outputs).Pin());
         _runs = _runs.Replace(_step.Inputs, outputs);
         changes.Add(_step);
-        _step = null;
+                _step = null;
     }
+
+    /// <summary>If the tombstones of the trees find no room, what remains of the whole index may be smaller than they are.</summary>
+    private MergeChoice Choose(ILayer layer)
+    {
+        var lacksRoom = index.UnwrittenBytes > store!.Files.GetFreeBytes() - store.Options.ReserveBytes;
+        var isSmaller = KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < index.UnwrittenBytes;
+        _rewritesAll |= lacksRoom && isSmaller && _runs.Damaged is null;
+        return _rewritesAll ? new(0, _runs.All.Length) : new(_runs.All.IndexOf(layer), Count: 1);
+    }
+
 }

@@ -74,7 +74,8 @@ internal static class IndexRig
     public static bool Step(this ValueRig rig, MergeChoice choice, ValueMover? mover = null)
     {
         var index = rig.Store.View.Index;
-        var step = new MergeStep(rig.Values, index.Older, choice, index.Horizon) { IsBounded = true, Values = mover };
+                var hasTree = index.Older.All[choice.First..choice.End].OfType<MemoryRun>().Any();
+        var step = new MergeStep(rig.Values, index.Older, choice, index.Horizon) { IsBounded = !hasTree, Values = mover };
         while (step.Outputs is null) step.Advance(500);
         rig.Store.IndexChanges.Add(step);
         rig.Publish();

@@ -78,7 +78,7 @@ internal static class MessageGenerators
         from number in Number from values in WantedValues.ListOf() select (PeerMessage)new ValueRequest(number, [.. values]),
         from number in Number from count in Gen.Choose(0, 3) from pieces in Pieces.ListOf(count)
         select (PeerMessage)new ValueReply(number, [.. pieces]),
-                from writes in Number from deletes in Number select (PeerMessage)new WritePace(writes, deletes),
+                from writes in Number from deletes in Number select (PeerMessage)new WritePace(writes + 1, deletes),
         from number in Number from start in Payload from end in Payload from revision in Number
         select (PeerMessage)new IndexRangeRequest(number, start, revision / 2, end, revision)
         {

@@ -73,6 +73,8 @@ internal sealed class ValueActorRig
 
     private sealed class CurrentPeers(RecordedPeers peers) : IPeers
     {
+        public bool IsReceivingSlowly => peers.IsReceivingSlowly;
+
         public int? GetSupportedLevel(MemberId member) => peers.IsUp ? FeatureLevel.Current : null;
 
         public bool Send(RaftMessage message) => peers.Send(message);

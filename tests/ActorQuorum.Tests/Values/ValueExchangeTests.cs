@@ -56,6 +56,17 @@ public sealed class ValueExchangeTests
     }
 
     [Fact]
+    public void A_reply_on_a_slow_link_is_awaited()
+    {
+        var request = AskForDamagedValue();
+        _actor.Peers.IsReceivingSlowly = true;
+        _actor.Run(TimeSpan.FromSeconds(20));
+        _actor.Peers.Sent.ShouldBeEmpty();
+        _actor.Receive(new ValueReply(request.Number, [new(s_value, IsCompacted: false)]));
+        _rig.Values.Damaged.Totals.Healed.ShouldBe(1);
+    }
+
+    [Fact]
     public void A_member_supplies_only_intact_values_and_says_which_are_compacted()
     {
         _rig.Put("b", ValueRig.Text("old"));

@@ -34,7 +34,8 @@ internal sealed class LogRoom(Replica node)
         var quarterBytes = node.Options.Log.ReserveBytes / 4;
         var canWait = last.Index <= append.CommitIndex && node.View.LogSizeBytes > disk.LogBytes;
         var keptBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
-        if (sizeBytes <= SmallBytes || !(disk.UnspentBytes - _acceptedBytes - sizeBytes < keptBytes))
+        var isSmall = sizeBytes <= Math.Min(SmallBytes, quarterBytes / 2);
+        if (isSmall || !(disk.UnspentBytes - _acceptedBytes - sizeBytes < keptBytes))
         {
             _acceptedBytes += sizeBytes;
             return true;

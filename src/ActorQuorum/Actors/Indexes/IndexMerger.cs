@@ -74,7 +74,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     /// <summary>The files of a step can be deleted only after the next snapshot, so the room for that must remain.</summary>
     private long SnapshotBytes => (node.Disk?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
 
-    private long RoomBytes => node.Disk?.FreeBytes - values.Options.ReserveBytes - SnapshotBytes ?? long.MaxValue;
+    private long RoomBytes => node.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
     public void Begin(Sweep sweep)
     {
@@ -139,8 +139,10 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         _beginsSweep = false;
         var oldest = planner.Unfinished.Where(planner.ReachesOldest).Cast<MergeChoice?>().FirstOrDefault();
         if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
-        var isShort = node.Disk is { IsNearReserve: true };
-        if (_sweep is not { HasBegun: false }) return isShort && _sweep is not null ? oldest : planner.ChooseRoutine();
+                if (_sweep is null) return planner.ChooseRoutine();
+        var isShort = node.Disk is { IsNearReserve: true } && !IsUrgent();
+        if (_sweep.HasBegun) return isShort ? oldest : planner.ChooseRoutine();
+
         var choice = planner.ChooseSweep(out _beginsSweep);
         if (choice is null) EndSweep(hasSucceeded: false);
         return choice;

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Merges;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -66,6 +67,10 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private bool IsTreeTooLarge =>
         node.Store.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
 
+        /// <summary>Whether large deletes have sealed trees that take much memory, or that keep many layers from being merged.</summary>
+    private bool HasManyTrees => node.View.State.View.Index.Older is { HasTrees: true } layers
+        && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= node.Store.Values!.Options.IndexMemoryBytes);
+
     /// <summary>
     /// Whether the node replays its log, and has room to finish that first. A snapshot would slow the replay down, and be outdated at once.
     /// </summary>
@@ -115,7 +120,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     {
         WaitsForRest = false;
         if (_isCapturing || _applied.Index == 0) return;
-        var isIndexFull = (node.Store.IndexFullness >= 1 || IsTreeTooLarge) && context.Now >= _retryAt;
+        var isIndexFull = (node.Store.IndexFullness >= 1 || IsTreeTooLarge || HasManyTrees) && context.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
         if (node.Store.WantsIndexFiles && !TrySealIndex()) return;
         Restart(Metadata);

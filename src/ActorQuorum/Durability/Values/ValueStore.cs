@@ -113,7 +113,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
     /// <exception cref="DiskFullException">Writing this many bytes would use the reserve.</exception>
     public void RequireRoom(long bytes)
     {
-        if (Files.GetFreeBytes() - bytes < Options.ReserveBytes) throw new DiskFullException("the key index");
+        if (Files.GetFreeBytes() - bytes < Options.IndexReserveBytes) throw new DiskFullException("the key index");
     }
 
     public bool TryReadCached(long location, uint crc, Span<byte> into) => Cache.TryCopy(location, into) && Crc32C.Append(0, into) == crc;
@@ -164,6 +164,9 @@ internal sealed record ValueStoreOptions
 
     /// <summary>A delete whose tombstones would take this much memory is recorded as a range instead.</summary>
     public long RemovalBytes => Math.Max(1, ReserveBytes > 0 ? Math.Min(IndexMemoryBytes / 8, ReserveBytes / 2) : IndexMemoryBytes / 8);
+
+        /// <summary>The space that index files leave free. It is less than for values, because a merge frees more than it takes.</summary>
+    public long IndexReserveBytes => ReserveBytes / 2;
 
     /// <summary>Returns the largest size of an index file: a quarter of a value file, and at most a 128th of the disk.</summary>
     public long GetIndexFileBytes(long capacityBytes) =>

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
@@ -50,7 +49,9 @@ internal sealed class WriteAdmission : IDuty
     private WritePace _reported = WritePace.Unlimited;
     private (PublishedState? State, Backlog Backlog) _own;
     private TimeSpan? _behindSince;
-    private TimeSpan _lastBehindAt;
+        private TimeSpan _lastBehindAt;
+    private long _expiryBytes;
+
 
     public WriteAdmission(DutyContext context)
     {
@@ -67,7 +68,11 @@ internal sealed class WriteAdmission : IDuty
     /// <summary>Whether the leader may expire more leases now.</summary>
     public bool AllowsExpiry => Pace.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
 
+        /// <summary>A larger delete becomes a removal, which takes no room.</summary>
+    private long RemovalBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
+
     private Backlog Own
+
     {
         get
         {
@@ -110,26 +115,34 @@ internal sealed class WriteAdmission : IDuty
                 return Enter(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), pace.WriteBytes);
             case WriteClass.Lock when pace.WriteBytes < long.MaxValue:
                 return Enter(_locks, request, LockBytes + message.Length, Math.Max(MinLockRateBytes, pace.WriteBytes));
-            case WriteClass.Delete when pace.DeleteBytes == 0:
-                return s_stuck;
             case WriteClass.Delete when pace.DeleteBytes < long.MaxValue:
-                return Enter(_deletes, request, LimitToRemoval(WriteClasses.EstimateDelete(kind, message, index)), pace.DeleteBytes);
+                return AdmitDelete(request, WriteClasses.EstimateDelete(kind, message, index), pace.DeleteBytes);
             default:
                 return null;
         }
     }
 
-    public void OnExpiry(ImmutableArray<long> leases)
+    /// <summary>Counts a lease for the next expiry, and returns whether that is full. Each further lease could add a layer.</summary>
+    public bool AddToExpiry(long lease)
     {
-        var rate = Pace.DeleteBytes;
-        if (rate == long.MaxValue) return;
         var index = _context.State.View.Keys;
-        var keys = leases.Sum(id => (long)(index.Leases.Find(id)?.KeyCount ?? 0));
-        _expiries.Spend(LimitToRemoval(WriteClasses.EstimateKeys(keys, index)), Math.Max(1, rate), _context.Now);
+        _expiryBytes += WriteClasses.EstimateKeys(index.Leases.Find(lease)?.KeyCount ?? 0, index);
+        return index.HasFiles && _expiryBytes >= RemovalBytes;
     }
 
-    /// <summary>A larger delete becomes a removal, which takes no room.</summary>
-    private long LimitToRemoval(long costBytes) => Math.Min(costBytes, _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue);
+    public void EndExpiry()
+    {
+        var rate = Pace.DeleteBytes;
+        if (rate < long.MaxValue) _expiries.Spend(Math.Min(_expiryBytes, RemovalBytes), Math.Max(1, rate), _context.Now);
+        _expiryBytes = 0;
+    }
+
+    private Hold? AdmitDelete(Request request, long costBytes, long bytesPerSecond)
+    {
+        var isRemoval = costBytes >= RemovalBytes && _context.State.View.Level >= FeatureLevel.BoundedSteps;
+        if (bytesPerSecond == 0 && !isRemoval) return s_stuck;
+        return Enter(_deletes, request, Math.Min(costBytes, RemovalBytes), Math.Max(1, bytesPerSecond));
+    }
 
     private Hold? Enter(PaceLane lane, Request request, long costBytes, long bytesPerSecond)
     {

@@ -29,6 +29,9 @@ internal static class WriteClasses
     /// <summary>A delete of events names a key in a few bytes. Its tombstone takes about this many times as much.</summary>
     private const int TombstoneFactor = 20;
 
+        /// <summary>An index file has the key of a tombstone twice: by key, and by revision.</summary>
+    private const int TombstoneCopies = 2;
+
     public static WriteClass Classify(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
     {
         if (kind == CommandKind.LeaseGrant || (request.Length <= MaxLockBytes && IsLock(kind, request, leases))) return WriteClass.Lock;
@@ -45,12 +48,15 @@ internal static class WriteClasses
             return EstimateKeys(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index);
         if (kind != CommandKind.DeleteRange || DeleteRangeFields.Read(request, out var delete) is not null)
             return (long)TombstoneFactor * request.Length;
-        if (delete.Interval.IsSingle) return KeySizes.MeasureTombstone([]) + request.Length;
+        if (delete.Interval.IsSingle) return KeySizes.MeasureTombstone([]) + ((TombstoneCopies + 1) * request.Length);
         var count = DiskReads.TryWithout(delete.Interval, keys => Tuple.Create(index.Count(keys)));
         return EstimateKeys(count?.Item1 ?? index.Live, index);
     }
 
-    public static long EstimateKeys(long count, IKeyReader index) => count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
+    public static long EstimateKeys(long count, IKeyReader index) =>
+ 
+        
+        count * TombstoneCopies * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
 
     private static bool IsLock(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
     {

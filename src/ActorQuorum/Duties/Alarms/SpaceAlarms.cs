@@ -1,6 +1,8 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -88,7 +90,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         var isLimitReached = _limits.IsReached;
         if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
-            return null;
+            return state.View is { Keys.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
+
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
@@ -100,6 +103,20 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys";
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
+    }
+
+        /// <summary>Before feature level 9, each member must write the tombstones of a huge delete to an index file.</summary>
+    private Hold? AdmitDelete(ReadOnlyMemory<byte> command)
+    {
+        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;
+        if (DeleteRangeFields.Read(request, out var delete) is not null) return null;
+        var index = context.State.View.Keys;
+        var log = _node.Options.Log;
+        var count = DiskReads.TryWithout(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
+        var sizeBytes = count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
+        return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _node.Disk?.FreeBytes - (log.ReserveBytes / 2)
+            ? new(QuorumError.NoSpace, $"the disk has no room to record {count} deletes; delete fewer keys, and compact", CanWait: false)
+            : null;
     }
 
     private void Report(bool isOverQuota)

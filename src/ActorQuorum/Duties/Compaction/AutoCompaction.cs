@@ -40,12 +40,12 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     }
 
     /// <summary>
-    /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. If space is short, they must go. No
-    /// client could make that happen while puts are refused, because it cannot compact beyond the newest revision.
+    /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. If puts are refused, they must
+    /// go. No client could make that happen, because it cannot compact beyond the newest revision.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
-        var isShort = view.Alarms.HasNoSpace || context.Node.Disk is { IsShort: true };
+        var isShort = view.Alarms.HasNoSpace || context.Node.Disk is { IsAtLimit: true };
         if (!isShort || view.Compacted <= 0 || view.Compacted != context.Node.View.CompactedLargeDelete || !_command.IsReady) return;
         _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }

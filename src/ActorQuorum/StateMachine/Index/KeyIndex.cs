@@ -330,7 +330,8 @@ internal sealed class KeyIndex : IKeyIndex
             : null;
         if (earlier is null) SealRevision();
         var scan = new RemovalScan(revision, Sizes, _removals.BlockBytes / BlockBytesPerSpanKey);
-        foreach (var range in earlier?.FindGaps(keys) ?? [keys]) scan.Add(range, Older.ListLive(range, leaseId), expectedKeys);
+        foreach (var range in earlier?.FindGaps(keys) ?? [keys])
+            scan.Add(range, Older.ListLive(range, leaseId), expectedKeys, isLease: lease is not null);
         Invariant.Check(scan.Count == expectedKeys, $"a delete has found {scan.Count} keys, but the index counts {expectedKeys}");
 
         Older = earlier is null
@@ -358,7 +359,7 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     private bool HasInTree(KeyRange keys) =>
-        _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
+                _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
 
     /// <summary>Seals a fork's tree together with its revision in progress. The first such tree has the history of the origin.</summary>
     private void SealRevision()

@@ -92,7 +92,7 @@ internal sealed class LeaseClock
     }
 
     /// <summary>Marks a batch of leases as expiring and returns their ids. More may be due even if the result is empty.</summary>
-    public ImmutableArray<long> TakeExpired(TimeSpan now, int limit)
+    public ImmutableArray<long> TakeExpired(TimeSpan now, int limit, Predicate<long>? isLast = null)
     {
         if (!_queue.TryPeek(out _, out var first) || first > now) return [];
         var expired = ImmutableArray.CreateBuilder<long>();
@@ -108,7 +108,9 @@ internal sealed class LeaseClock
             }
 
             lease.IsExpiring = true;
-            expired.Add(lease.Id);
+                        expired.Add(lease.Id);
+            if (isLast?.Invoke(lease.Id) == true) break;
+
         }
 
         return expired.DrainToImmutable();
