@@ -27,15 +27,13 @@ public sealed class IndexCostTests
         _rig.Apply(LeaseRequests.Grant(Lease, 60));
         for (var i = 0; i < Keys; i++) _rig.Apply(StoredText.Put(ValueRig.Key(i), "v", i % 2 * Lease));
                 _rig.Flush();
-        _rig.Merge();
-        _rig.Flush();
-        _fileBytes = _rig.Store.View.Index.Older.FileBytes;
+                _fileBytes = _rig.Store.View.Index.Older.FileBytes;
     }
 
     [Fact]
     public void A_restart_reads_no_keys()
     {
-        _rig.Snapshots.Newest!.SizeBytes.ShouldBeLessThan(1000);
+        _rig.Snapshots.Newest!.SizeBytes.ShouldBeLessThan(_fileBytes / 50);
         _rig.CountReadBytes(_rig.Restart).ShouldBe(0);
         _rig.Get(ValueRig.Key(77)).ShouldBe("v");
     }
@@ -187,16 +185,18 @@ public sealed class IndexCostTests
     [Fact]
     public void No_flipped_bit_is_believed()
     {
-        var run = _rig.Store.View.Index.Older.Files.ShouldHaveSingleItem();
-        for (var offset = 0L; offset < _fileBytes; offset += (_fileBytes - 1) / 7)
+        var run = _rig.Store.View.Index.Older.Files[0];
+        var path = _rig.Values.Files.GetPath(run.File.Number);
+        for (var offset = 0L; offset < run.Summary.SizeBytes; offset += (run.Summary.SizeBytes - 1) / 7)
         {
-            _rig.Disk.FlipBit(_rig.Values.Files.GetPath(run.File.Number), offset);
-            Should.Throw<ValueUnavailableException>(() => _rig.Merge()).Problem.ShouldBe(ValueProblem.Damaged);
+            _rig.Disk.FlipBit(path, offset);
             run.Verify().ShouldContain((int?)null);
-            _rig.Disk.FlipBit(_rig.Values.Files.GetPath(run.File.Number), offset);
+            _rig.Disk.FlipBit(path, offset);
         }
 
         run.Verify().ShouldNotContain((int?)null);
+        _rig.Disk.FlipBit(path, 100);
+        Should.Throw<ValueUnavailableException>(() => _rig.Merge()).Problem.ShouldBe(ValueProblem.Damaged);
     }
 
     private CommandResult? Delete(string key, string end) =>

@@ -119,7 +119,7 @@ public sealed class IndexUpkeepTests
 
     }
 
-    [Fact]
+        [Fact]
     public void A_starting_node_merges_only_after_its_replay()
     {
         Start(log => log with { MaintenanceRateBytes = 3000 });

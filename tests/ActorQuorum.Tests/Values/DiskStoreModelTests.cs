@@ -127,7 +127,7 @@ public sealed class DiskStoreModelTests
             pair.Disk.Memory.TakenBytes.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
         }).Check(FixedCases.Config.WithMaxTest(4));
-        if (blockBytes < 2048) steps.ShouldBeGreaterThan(0, "the scripts interrupt merges");
+        if (segmentBytes < 1000) steps.ShouldBeGreaterThan(0, "the scripts interrupt merges");
 
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
     }

@@ -1,0 +1,175 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.StateMachine.Transactions;
+using ActorQuorum.Tests.Values;
+
+namespace ActorQuorum.Tests.IndexFiles;
+
+/// <summary>The room that merges and large deletes need does not grow with the store.</summary>
+public sealed class BoundedStepTests
+{
+    private const long Lease = 5;
+    private const int Runs = 4;
+
+    private readonly ValueRig _rig = IndexRig.Create(memoryBytes: 50_000, segmentBytes: 64_000);
+
+    private RunSet Layers => _rig.Store.View.Index.Older;
+
+    [Theory]
+    [InlineData(4000)]
+    [InlineData(16_000)]
+    public void A_merge_of_all_runs_fits_into_the_room_of_one_step(int keys)
+    {
+        Fill(keys);
+                var roomBytes = RunSet.FilesPerStep * _rig.Values.IndexFileBytes;
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + roomBytes + _rig.Snapshots.Newest!.SizeBytes;
+
+        _rig.Step(new(0, Runs));
+        while (_rig.Plan().Unfinished.Any())
+        {
+                        // A snapshot does not replace one of the same entry.
+            _rig.Apply(LeaseRequests.Revoke(Lease + 1));
+
+            _rig.Flush();
+            _rig.ContinueMerges(steps: 1);
+        }
+
+        Layers.Files.ShouldAllBe(file => file.Summary.SizeBytes < _rig.Values.IndexFileBytes * 1.1);
+                Layers.All.ShouldHaveSingleItem().NetKeys.ShouldBe(keys);
+        Layers.FileBytes.ShouldBeGreaterThan(roomBytes);
+    }
+
+    [Fact]
+    public void A_restart_repeats_no_finished_step()
+    {
+        Fill(4000);
+                _rig.Merge(steps: 3);
+        var finished = ((FileRun)Layers.All[0]).Files.Select(file => file.File.Number).ToList();
+        _rig.Apply(LeaseRequests.Grant(Lease + 1, 60));
+        _rig.Flush();
+        var digest = _rig.Digest;
+
+        _rig.Restart();
+        _rig.Plan().Unfinished.ShouldBe([new MergeChoice(0, Runs + 1, Continues: true)]);
+        _rig.ContinueMerges();
+
+        Layers.All.Length.ShouldBe(1);
+        Layers.Files.Select(file => file.File.Number).Take(3).ShouldBe(finished);
+        _rig.Digest.ShouldBe(digest);
+    }
+
+    [Fact]
+    public void An_index_file_begins_and_ends_with_the_magic_number()
+    {
+        Fill(100);
+        var file = Layers.Files[0].File;
+        var bytes = _rig.Disk.Bytes(_rig.Values.Files.GetPath(file.Number));
+
+        bytes[..12].ShouldBe([.. "AQ-IDX\r\n"u8, KeyFileSummary.CurrentFormat, 0, 0, 0]);
+        bytes[^8..].ShouldBe([.. "AQ-IDX\r\n"u8]);
+    }
+
+    [Theory]
+    [InlineData(false, 8000)]
+    [InlineData(true, 4000)]
+    public void A_huge_delete_and_its_snapshot_need_no_room_for_tombstones(bool isByLease, int deleted)
+    {
+        Fill(8000);
+        var fileBytes = Layers.FileBytes;
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + (fileBytes / 10);
+
+        _rig.Apply(isByLease ? LeaseRequests.Revoke(Lease) : DeleteRange("key", "kez"))!.Error.ShouldBeNull();
+        _rig.Flush();
+        _rig.Restart();
+
+        (_rig.Store.View.Index.Live, Layers.FileBytes).ShouldBe((8000 - deleted, fileBytes));
+    }
+
+    [Fact]
+    public void Deleted_keys_leave_a_full_disk_when_their_delete_is_compacted()
+    {
+        Fill(8000);
+        var fileBytes = Layers.FileBytes;
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + (fileBytes / 10);
+        var revision = _rig.Apply(DeleteRange("key", "kez"))!.Revision;
+        _rig.Compact();
+
+        _rig.Apply(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = revision }))!.Error.ShouldBeNull();
+        _rig.Merge();
+        _rig.Flush();
+
+        (_rig.Store.Revision, _rig.Store.Compacted).ShouldBe((revision + 1, revision + 1));
+        _rig.FileBytes.ShouldBeLessThan(fileBytes / 100);
+    }
+
+    [Fact]
+    public void A_snapshot_without_room_for_its_tombstones_writes_the_remaining_keys()
+    {
+        Fill(4000);
+        for (var i = 10; i < 4000; i++) _rig.Apply(StoredText.Delete(Key(i)));
+        _rig.Put("last", "v");
+        _rig.Compact();
+        _rig.Measure();
+        var digest = _rig.Digest;
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 5000;
+
+        _rig.Flush();
+        _rig.Restart();
+
+        _rig.Digest.ShouldBe(digest);
+        _rig.FileBytes.ShouldBeLessThan(5000);
+    }
+
+    [Fact]
+    public void The_end_of_a_large_lease_does_not_slow_the_counting_of_other_ranges()
+    {
+        Fill(8000);
+        var other = Command.Encode(CommandKind.Range, new RangeRequest { Key = Txns.Bytes("x"), RangeEnd = Txns.Bytes("y") });
+        var before = _rig.CountReadBytes(() => _rig.Store.View.Query(other));
+
+        _rig.Apply(LeaseRequests.Revoke(Lease));
+
+        _rig.CountReadBytes(() => _rig.Store.View.Query(other)).ShouldBeLessThanOrEqualTo(before);
+    }
+
+    [Fact]
+    public void A_watch_of_a_quiet_key_does_not_read_the_history_of_the_others()
+    {
+        Fill(16_000);
+        _rig.Put("quiet", "v");
+        using var watch = _rig.Store.Watches.Open(new(new("quiet"u8.ToArray(), default)), 2, static () => { });
+        List<KeyVersion> changes = [];
+
+        var readBytes = _rig.CountReadBytes(() =>
+        {
+            while (changes.Count == 0) watch.Read(changes, 100, long.MaxValue);
+        });
+
+        readBytes.ShouldBeLessThan(Layers.FileBytes / 50);
+    }
+
+    private static string Key(int number) => $"key{number:00000}-{new string('k', 20)}";
+
+    private static ReadOnlyMemory<byte> DeleteRange(string key, string end) =>
+        Command.Encode(CommandKind.DeleteRange, Txns.Delete(key, end).RequestDeleteRange);
+
+    /// <summary>Writes runs that each span all keys. Every second key has the lease.</summary>
+    private void Fill(int keys)
+    {
+        _rig.Apply(LeaseRequests.Grant(Lease, 60));
+        for (var run = 0; run < Runs; run++)
+        {
+            for (var i = run; i < keys; i += Runs) _rig.Apply(StoredText.Put(Key(i), "v", i % 2 * Lease));
+            _rig.Flush();
+        }
+
+        for (var run = 0; run < Runs; run++) _rig.Merge(run, count: 1);
+        _rig.Apply(LeaseRequests.Grant(Lease + 2, 60));
+        _rig.Flush();
+    }
+}
