@@ -38,10 +38,11 @@ public sealed partial class LayerTests
     public void Requests_know_the_key_index_only_through_its_interface()
     {
         string[] contract = ["IKeyReader", "IKeyIndex", "IndexSlot", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];
-        string[] owners = ["StateMachine", "StateMachine/Watches"];
+        string[] index = ["StateMachine/Index", "StateMachine/Runs", "StateMachine/Merges"];
+        string[] owners = ["StateMachine", "StateMachine/Watches", .. index];
 
         FolderGraph.Read("ActorQuorum")
-            .Where(use => use.To == "StateMachine/Index" && !contract.Contains(use.Used.Split('.')[^1]) && !owners.Contains(use.From))
+            .Where(use => index.Contains(use.To) && !contract.Contains(use.Used.Split('.')[^1]) && !owners.Contains(use.From))
             .Where(use => TopOf(use.From) is "StateMachine" or "Requests" || use.From is "Node" or "Actors/Routing")
             .ShouldBeEmpty();
     }
