@@ -5,9 +5,11 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.Voting.Epochs;
 
 namespace ActorQuorum.Formats.Tests;
@@ -39,6 +41,7 @@ public sealed class CoverageTests
         .. Versions("segment", (int)SegmentHeader.FormatVersion),
         .. Versions("snapshot", (int)SnapshotHeader.FormatWithReferences),
         .. Versions("state", StateHead.NewestFormat),
+        .. Versions("index", KeyFileSummary.CurrentFormat),
 
         // No released node wrote the first format, because it has no addresses. StoredExampleTests checks its bytes instead.
         .. Versions("membership", MembershipEncoding.Version).Skip(1),
@@ -65,6 +68,7 @@ public sealed class CoverageTests
             [$"{Path.GetFileName(path)} {File.ReadLines(path).First().Split(' ')[1]}"],
         (_, ".wal") => FindInSegment(File.ReadAllBytes(path)),
         (_, ".snap") => FindInSnapshot(path),
+        (_, ValueFiles.IndexSuffix) => [$"index {IndexFile.ReadFormat(path)}"],
         _ => [],
     };
 
@@ -74,6 +78,7 @@ public sealed class CoverageTests
         var head = StateHead.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
         var format = head.Journals != default ? StateHead.FormatWithJournals
             : head.Since is not null ? StateHead.FormatOfTransfer
+            : head.HasLayers ? StateHead.FormatWithLayers
             : head.HasFileList ? StateHead.FormatWithFileList : head.Format;
         return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {format}"];
     }

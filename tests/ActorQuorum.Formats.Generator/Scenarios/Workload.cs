@@ -14,6 +14,9 @@ internal static class Workload
 
     public static byte[] Utf8(string text) => Encoding.UTF8.GetBytes(text);
 
+    /// <summary>Returns a put for a transaction.</summary>
+    public static object Put(string key, string value) => new { request_put = new { key = Utf8(key), value = Utf8(value) } };
+
     public static Task PutAsync(Gateway node, string key, string value, long lease = 0) =>
         node.CallAsync("kv/put", new { key = Utf8(key), value = Utf8(value), lease });
 
@@ -109,8 +112,6 @@ internal static class Workload
         object[] otherwise = [new { request_delete_range = new { key = Utf8("txn/c"), prev_kv = true } }, nested];
         await node.CallAsync("kv/txn", new { compare = fails, success = wrong, failure = otherwise });
     }
-
-    private static object Put(string key, string value) => new { request_put = new { key = Utf8(key), value = Utf8(value) } };
 
     private static async Task BeRefusedAsync(Task request)
     {
