@@ -25,7 +25,7 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 }
 
 /// <summary>
-/// Runs one <see cref="MergeStep"/> after another, at a limited rate (docs/internals/storage.md, "Merging"). It chooses each step anew from
+/// Runs one <see cref="MergeStep"/> after another, at a limited rate (docs/internals/storage.md, "Merging"). It chooses each step from
 /// the published index, so several merges take turns, and a merge continues after a restart.
 /// </summary>
 #pragma warning disable CA1001 // A step is disposed when it is published or given up. When the node stops, the store closes its files.

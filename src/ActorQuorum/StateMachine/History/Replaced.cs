@@ -1,6 +1,6 @@
 namespace ActorQuorum.StateMachine.History;
 
-/// <summary>What a version remembers of the live version that it replaced, so that the size of the history needs no search.</summary>
+/// <summary>Describes the live version that another one has replaced, so that the size of the history needs no search.</summary>
 /// <param name="Code">Zero for none. Otherwise twice the value's length, plus two, plus one for a lease.</param>
 internal readonly record struct Replaced(int Code)
 {

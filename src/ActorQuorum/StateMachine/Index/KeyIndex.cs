@@ -344,7 +344,7 @@ internal sealed class KeyIndex : IKeyIndex
         return true;
     }
 
-    /// <summary>What the fork has added so far counts too, so that many deletes together cannot fill the memory.</summary>
+    /// <summary>The fork's earlier changes count too, so that many deletes together cannot fill the memory.</summary>
     private bool IsWorthRemoval(IEnumerable<KeyVersion> keys, long removalBytes)
     {
         var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;

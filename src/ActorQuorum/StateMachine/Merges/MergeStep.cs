@@ -61,7 +61,7 @@ internal sealed class MergeStep : IDisposable
 
     public ImmutableArray<ILayer> Inputs { get; }
 
-    /// <summary>What replaces the inputs. Null until the step is complete.</summary>
+    /// <summary>The layers that replace the inputs. Null until the step is complete.</summary>
     public ImmutableArray<ILayer>? Outputs { get; private set; }
 
     /// <summary>False makes this the only step. A tree cannot be cut, and a snapshot before feature level 9 cannot list cuts.</summary>
