@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.Pressure;
 
-/// <summary>What the parts of a <see cref="PressureRun"/> share.</summary>
+/// <summary>The shared state of the parts of a <see cref="PressureRun"/>.</summary>
 internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
 {
     private readonly OrderedDictionary<string, string> _violations = [];

@@ -1,6 +1,6 @@
 namespace ActorQuorum.TestKit.Pressure;
 
-/// <summary>What a <see cref="PressureRun"/> counts, to show that its checks had something to check.</summary>
+/// <summary>The events that a <see cref="PressureRun"/> counts, to show that its checks had something to check.</summary>
 internal enum PressureEvent
 {
     AcceptedWrite,

@@ -7,7 +7,7 @@ namespace ActorQuorum.Chaos.Pressure;
 /// <summary>The conditions that a cluster must reach by itself, once the load and the faults have ended.</summary>
 internal sealed class AfterLoadChecks(PressurePlan plan, PressureCluster cluster, Violations violations) : IDisposable
 {
-    /// <summary>What no metric counts: the log's preallocated 256 KiB, the identity and a few hints.</summary>
+    /// <summary>No metric counts the log's preallocated 256 KiB, the identity and a few hints.</summary>
     private const long UncountedBytes = (256 + 64) << 10;
 
     private static readonly string[] s_fileMetrics =

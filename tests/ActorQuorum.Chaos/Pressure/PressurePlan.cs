@@ -42,7 +42,7 @@ internal sealed class PressurePlan
 
     public bool HasWeakMember => Shape.Has(Hardship.SlowLink) || Shape.Has(Hardship.Crashes);
 
-    /// <summary>A tmpfs cannot be slow, so a lower rate stands in for a slow disk.</summary>
+    /// <summary>A tmpfs cannot be slow, so the run lowers the rate instead.</summary>
     public long MaintenanceRateBytes
     {
         get

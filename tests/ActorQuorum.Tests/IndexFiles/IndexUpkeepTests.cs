@@ -119,7 +119,28 @@ public sealed class IndexUpkeepTests
 
     }
 
-        [Fact]
+            [Fact]
+    public void An_idle_node_without_index_files_repeats_a_snapshot_that_had_no_room()
+    {
+        var cluster = new SimulatedCluster(1, seed: 5, node => node with { Snapshot = new() { Entries = 1 } });
+        var node = cluster.RunUntilLeader();
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        node.Disk.CapacityBytes = node.Disk.UsedBytes + (node.Actors!.Replica.Options.Log.ReserveBytes / 3);
+        for (var i = 0; i < 20 && !IsBlocked(); i++)
+        {
+            cluster.Delete(node, "none");
+            cluster.RunFor(TimeSpan.FromSeconds(1));
+        }
+
+        cluster.RunFor(TimeSpan.FromSeconds(10));
+        IsBlocked().ShouldBeTrue();
+        node.Disk.CapacityBytes = long.MaxValue;
+        cluster.RunUntil(() => !IsBlocked(), "the problem has ended");
+
+        bool IsBlocked() => node.Actors!.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+    }
+
+    [Fact]
     public void A_starting_node_merges_only_after_its_replay()
     {
         Start(log => log with { MaintenanceRateBytes = 3000 });

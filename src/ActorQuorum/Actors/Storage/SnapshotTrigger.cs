@@ -45,7 +45,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
     public bool IsWanted => node.Snapshots is not null && node.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
-            || !Covers(_neededIndex) || (state.View.Index.Older.MemoryBytes > 0 && !_isCapturing));
+                        || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
+
 
     public bool IsCapturing => _isCapturing;
 
@@ -54,6 +55,9 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
     public bool IsAlone => _metadata.Membership.Members.Length == 1;
+
+        /// <summary>Only a later snapshot ends that problem, so an idle node must try again too.</summary>
+    private bool HasFailedForRoom => !Covers(_metadata.Index) && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
 

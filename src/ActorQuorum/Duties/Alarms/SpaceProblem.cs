@@ -11,7 +11,7 @@ namespace ActorQuorum.Duties.Alarms;
 internal static class SpaceProblem
 {
     /// <param name="context">The node.</param>
-    /// <param name="own">What this member has run out of.</param>
+    /// <param name="own">The kind of space that this member lacks.</param>
     /// <param name="fullMember">A member whose disk limit is reached, although it has reported no shortage.</param>
     public static void Update(DutyContext context, Shortage? own, MemberId? fullMember)
     {

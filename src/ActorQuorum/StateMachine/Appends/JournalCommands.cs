@@ -7,7 +7,7 @@ using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>What the commands of a journal have in common.</summary>
+/// <summary>The common parts of the commands of a journal.</summary>
 internal static class JournalCommands
 {
     private const int DataLoss = 15;

@@ -3,7 +3,7 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// What one pass over a txn finds out about it, including its nested txns. It has the same size for any request. An operation and a branch
+/// The result of one pass over a txn, including its nested txns. It has the same size for any request. An operation and a branch
 /// have a shape too, and the shape of a txn combines those of its two branches.
 /// </summary>
 internal struct TxnShape
