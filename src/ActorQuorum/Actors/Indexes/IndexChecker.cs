@@ -15,6 +15,8 @@ namespace ActorQuorum.Actors.Indexes;
 /// </summary>
 internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexRepairer repairer)
 {
+    private const string Recovery = "Restore a backup, or save the readable keys with `aq recover` (docs/operate/recovery.md).";
+
     /// <summary>How often a damaged file is read again, because the cause may have gone.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(5);
 
@@ -26,6 +28,7 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
     private TimeSpan _idleSince;
     private TimeSpan _nextAsk;
     private ValueFile? _shown;
+    private string? _shownRemedy;
     private int _handOvers;
     private bool _isBusy;
 
@@ -35,11 +38,13 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
     {
         var runs = node.View.State.View.Index.Older;
         var damaged = runs.Damaged;
-        if (damaged != _shown) Log(damaged);
+        var remedy = damaged is null ? null : GetRemedy();
+        if (damaged != _shown || remedy != _shownRemedy) Log(damaged, remedy);
         _shown = damaged;
+        _shownRemedy = remedy;
         node.View.NeedsWholeIndex = damaged is not null && repairer.HasGivenUp;
-        if (damaged is null) node.View.Problems.Clear(ProblemKind.DamagedIndex);
-        else node.View.Problems.Set(new(ProblemKind.DamagedIndex, Description, GetRemedy()));
+        if (remedy is null) node.View.Problems.Clear(ProblemKind.DamagedIndex);
+        else node.View.Problems.Set(new(ProblemKind.DamagedIndex, Description, remedy));
         if (_isBusy || runs.IsEmpty) return;
         if (_shown is not null && isReceivingSnapshot) _nextAsk = context.Now + s_askPause;
         if (node.View.NeedsWholeIndex && context.Now >= _nextAsk) AskForSnapshot();
@@ -83,16 +88,17 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
         if (intact.Count > 0) context.Election.Tell(new HandOver(intact[_handOvers++ % intact.Count]));
     }
 
+    /// <summary>It promises no repair, because the other members may have lost the same keys.</summary>
     private string GetRemedy()
     {
-        var others = node.View.Members.Select(member => member.Id).Where(id => id != node.Self).ToList();
-        if (others.Count == 0) return "It is the only member, so restore a backup, and check the disk.";
-        return repairer.HasGivenUp && others.TrueForAll(node.ReportsDamagedIndex)
-            ? "All members have a damaged index, and none can supply the damaged keys. Restore a backup, and check the disks."
-            : "It gets the damaged keys from another member. Check the disk, and start any member that is down.";
+        if (!repairer.HasGivenUp) return "It is trying to repair the index. Check the disk.";
+        if (node.View.Members.Count == 1) return $"It is the only member, so nothing can repair the index. {Recovery}";
+        return repairer.HasIntactPeer
+            ? "No member has supplied the damaged keys yet. Start any member that is down, and check the disk."
+            : $"All members have a damaged index, and none can supply the damaged keys. {Recovery}";
     }
 
-    private void Log(ValueFile? damaged)
+    private void Log(ValueFile? damaged, string? remedy)
     {
         if (damaged is null)
         {
@@ -103,6 +109,6 @@ internal sealed class IndexChecker(ActorHost context, Replica node, UpkeepDisk d
         node.StorageLogger.LogError(
             "The key index of {Node} is damaged: {Path} {Cause}. {Remedy}",
             node.Name, values.Files.GetPath(damaged.Number),
-            damaged.IsBeyondHealing ? "refers to too many damaged values" : "is missing, or does not have the expected bytes", GetRemedy());
+            damaged.IsBeyondHealing ? "refers to too many damaged values" : "is missing, or does not have the expected bytes", remedy);
     }
 }

@@ -5,6 +5,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Runs;
 using Akka.Actor;
@@ -46,6 +47,9 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     /// <summary>Whether repairing ranges has failed so often that the node needs a whole snapshot. It still tries now and then.</summary>
     public bool HasGivenUp => _failures >= MaxFailures;
 
+    /// <summary>Whether another member can send a snapshot, as far as this one knows.</summary>
+    public bool HasIntactPeer => node.View.Members.Any(member => member.Id != node.Self && !node.ReportsDamagedIndex(member.Id));
+
     public void Continue(bool isReceivingSnapshot)
     {
         if (_isBusy || _awaitsPublication) return;
@@ -65,7 +69,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         var isBlocked = node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
         if (index.Older.HasTrees && damaged is { IsBeyondHealing: false } && !isBlocked) return;
         if (index.Older.HasTrees || damaged!.IsBeyondHealing || values.Damaged.Lost.WantedSnapshotIndex > 0) GiveUp();
-        else Run(() => _repair = new(values, index), OnBegun);
+        else Begin(index, attempt: _failures);
     }
 
     public void OnReply(MemberId from, IndexRangeReply reply)
@@ -89,15 +93,25 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             {
                 var maxBytes = Math.Max(MaxValueFiles * values.Options.FileBytes, MaxIndexFiles * values.IndexFileBytes);
                 if (reply.IsLast) Complete(repair);
-                else if (repair.ReceivedBytes > maxBytes) GiveUp();
+                else if (repair.ReceivedBytes > maxBytes && HasIntactPeer) GiveUp();
             });
     }
+
+    private void Begin(KeyIndexRoot index, int attempt) => Run(() => _repair = new(values, index, attempt), OnBegun);
 
     private void OnBegun()
     {
         _refusedBy.Clear();
-        if (_repair!.Keys is null) Complete(_repair);
-        else if (node.View.State.View.Level < FeatureLevel.BoundedSteps || node.View.Members.Count == 1) GiveUp();
+        if (_repair!.Keys is null)
+        {
+            Complete(_repair);
+        }
+        else if (node.View.State.View.Level < FeatureLevel.BoundedSteps || node.View.Members.Count == 1)
+        {
+            // A recovery applies the entries after the snapshot without the lost keys, so those entries should be few.
+            context.Storage.Tell(ValuesMoved.Instance);
+            GiveUp();
+        }
     }
 
     private void Ask(RangeRepair repair)
@@ -143,6 +157,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             }
 
             _repair = null;
+            _failures = 0;
             _awaitsPublication = true;
             node.Store.IndexChanges.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
             {

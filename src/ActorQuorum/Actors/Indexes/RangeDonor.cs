@@ -39,32 +39,44 @@ internal sealed class RangeDonor(Replica node, UpkeepDisk disk, ValueStore value
         var isCompacted = view.Horizon.All > request.MaxCompacted
             || (view.Horizon.Highest > request.MaxJournalsCompacted && keys.Overlaps(s_journals));
         if (isCompacted || view.Revision < request.Revision || values.Damaged.Lost.WantedSnapshotIndex > 0) return null;
+        var page = ImmutableArray.CreateBuilder<RangeVersion>();
+        var isLast = false;
         try
         {
-            var reply = Read(request, view, keys);
-            return view.WasCompactedSince && !view.Keys.HasFiles ? null : reply;
+            isLast = Read(request, view, keys, page);
         }
         catch (ValueUnavailableException)
         {
-            return null;
+            // This member is damaged too. Another one may have the rest of the range.
+            RemoveLastRevision(page);
         }
+
+        return view.WasCompactedSince && !view.Keys.HasFiles ? null : new(request.Number, page.ToImmutable(), isLast);
+    }
+
+    /// <summary>Removes the versions of the last key's last revision, because some of them may be missing.</summary>
+    private static void RemoveLastRevision(ImmutableArray<RangeVersion>.Builder page)
+    {
+        if (page.Count == 0) return;
+        var last = page[^1];
+        while (page.Count > 0 && page[^1].Revision == last.Revision && page[^1].Key.Span.SequenceEqual(last.Key.Span)) page.Count--;
     }
 
     /// <summary>A page does not end within one revision of a key, because the next request can name only a revision.</summary>
-    private IndexRangeReply Read(IndexRangeRequest request, KeyValueView view, KeyRange keys)
+    /// <returns>Whether the page ends the range.</returns>
+    private bool Read(IndexRangeRequest request, KeyValueView view, KeyRange keys, ImmutableArray<RangeVersion>.Builder page)
     {
         var readable = new ReadableVersions(view.Horizon, request.Revision);
-        var page = ImmutableArray.CreateBuilder<RangeVersion>();
         var roomBytes = Math.Min(MaxReplyBytes, node.Options.Limits.FrameSizeBytes / 4);
         foreach (var next in view.Keys.Versions(keys.From, request.FromRevision).TakeWhile(next => !keys.EndsBefore(next.Key)))
         {
             if (!readable.Accept(next)) continue;
             roomBytes -= VersionBytes + next.Key.Length + next.ValueLength;
             var canEnd = page.Count > 0 && (readable.IsNewKey || page[^1].Revision != next.ModRevision);
-            if (roomBytes < 0 && canEnd) return new(request.Number, page.ToImmutable(), IsLast: false);
+            if (roomBytes < 0 && canEnd) return false;
             page.Add(new(next.Key, next.ModRevision, next.CreateRevision, next.Version, next.Lease, next.Read(keeps: false)));
         }
 
-        return new(request.Number, page.ToImmutable(), IsLast: true);
+        return true;
     }
 }

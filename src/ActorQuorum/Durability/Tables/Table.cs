@@ -57,23 +57,29 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         new(this, key, Math.Min(revision, BeforeAll - 1), keeps);
 
     /// <summary>
-    /// Reads all blocks past the cache. Returns null if they are intact. Otherwise it returns the last key before the first damaged block,
-    /// and the first key after the last one. Each is null if there is no such key.
+    /// Reads all blocks past the cache. For each stretch of damaged blocks, it gives the last key before it and the first key after it.
+    /// Each is null if there is no such key.
     /// </summary>
-    public (byte[]? KeyBefore, byte[]? KeyAfter)? FindDamage()
+    public IEnumerable<(byte[]? KeyBefore, byte[]? KeyAfter)> FindDamage()
     {
         byte[]? keyBefore = null;
-        byte[]? keyAfter = null;
-        var isDamaged = false;
+        var isInDamage = false;
         foreach (var leaf in ListLeaves(root))
         {
-            isDamaged |= leaf is null;
-            if (leaf is null) keyAfter = null;
-            else if (isDamaged) keyAfter ??= new Block(leaf).GetRow(0).CopyKey();
-            else keyBefore = new Block(leaf).GetRow(new Block(leaf).Count - 1).CopyKey();
+            if (leaf is not null && isInDamage) yield return (keyBefore, new Block(leaf).GetRow(0).CopyKey());
+            if (leaf is not null) keyBefore = new Block(leaf).GetRow(new Block(leaf).Count - 1).CopyKey();
+            isInDamage = leaf is null;
         }
 
-        return isDamaged ? (keyBefore, keyAfter) : null;
+        if (isInDamage) yield return (keyBefore, null);
+    }
+
+    /// <summary>Reads all blocks past the cache, and decodes the rows of the intact ones.</summary>
+    public IEnumerable<T> ReadIntact<T>(Func<Row, T> decode)
+    {
+        foreach (var leaf in ListLeaves(root).OfType<byte[]>())
+            for (var at = 0; at < new Block(leaf).Count; at++)
+                yield return decode(new Block(leaf).GetRow(at));
     }
 
     /// <summary>Gives null for a block that cannot be read, and leaves out the blocks below it.</summary>

@@ -25,7 +25,8 @@ internal sealed class RangeRepair : IDisposable
     /// <summary>Reads the damaged files, to find the keys that they have lost.</summary>
     /// <param name="store">The files.</param>
     /// <param name="index">An index with a damaged file, and no trees that wait to be written.</param>
-    public RangeRepair(ValueStore store, KeyIndexRoot index)
+    /// <param name="attempt">Each attempt begins with another file, so that keys which no member has do not hold up the others.</param>
+    public RangeRepair(ValueStore store, KeyIndexRoot index, int attempt)
     {
         Invariant.Check(!index.Older.HasTrees, "a repair began while a tree waits to be written");
         _store = store;
@@ -34,7 +35,7 @@ internal sealed class RangeRepair : IDisposable
         _values = new(store, store.RequireRoom);
         _received = new(store, index.Horizon, RunSet.Empty);
         _writers = [_received];
-        Keys = FindDamagedKeys();
+        Keys = FindDamagedKeys(attempt);
         Next = new(Keys?.From ?? []);
     }
 
@@ -100,18 +101,28 @@ internal sealed class RangeRepair : IDisposable
         writer.Add(version);
     }
 
-    /// <summary>Takes the first damaged file, and those whose damage touches its keys. Later repairs take the others.</summary>
-    private KeyRange? FindDamagedKeys()
+    /// <summary>A file can have several slices, and all of them are rewritten.</summary>
+    private static KeyRange? FindLostKeys(IGrouping<KeyFile, FileSlice> slices)
     {
-        var found = Inputs.OfType<FileRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsDamaged)
-            .Select(slice => (slice.File, Keys: slice.File.FindDamagedKeys()?.Intersect(slice.Range))).ToList();
+        if (slices.Key.FindDamagedKeys() is not { } damaged) return null;
+        var lost = slices.Select(slice => damaged.Intersect(slice.Range)).Where(keys => !keys.IsEmpty).ToList();
+        return lost.Count == 0 ? null : lost.Aggregate((left, right) => left.Union(right));
+    }
+
+    /// <summary>Takes one damaged file, and those whose damage touches its keys. Later repairs take the others.</summary>
+    private KeyRange? FindDamagedKeys(int attempt)
+    {
+        var files = Inputs.OfType<FileRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsDamaged)
+            .GroupBy(slice => slice.File).Select(slices => (File: slices.Key, Keys: FindLostKeys(slices))).ToList();
+        var first = attempt % Math.Max(1, files.Count);
+        var found = files.Skip(first).Concat(files.Take(first));
         KeyRange? all = null;
         for (var count = -1; count != _damaged.Count;)
         {
             count = _damaged.Count;
             foreach (var (file, keys) in found)
             {
-                if (keys is { IsEmpty: false } lost)
+                if (keys is { } lost)
                 {
                     if (all is { } earlier && !Touch(earlier, lost)) continue;
                     all = all?.Union(lost) ?? lost;

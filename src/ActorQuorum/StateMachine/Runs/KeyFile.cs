@@ -117,15 +117,21 @@ internal sealed class KeyFile(ValueStore store, ValueFile file, KeyFileSummary s
     {
         KeyRange? damaged = null;
         var whole = summary.GetRange();
-        foreach (var table in (ReadOnlySpan<Table>)[_heads, _others])
+        foreach (var (keyBefore, keyAfter) in _heads.FindDamage().Concat(_others.FindDamage()))
         {
-            if (table.FindDamage() is not var (keyBefore, keyAfter)) continue;
             var range = new KeyRange(keyBefore ?? whole.From, keyAfter is null ? whole.To : KeyRange.After(keyAfter));
             damaged = damaged?.Union(range) ?? range;
         }
 
         return damaged;
     }
+
+    /// <summary>Lists the ranges of the heads that cannot be read.</summary>
+    public IEnumerable<KeyRange> FindDamagedHeads() => _heads.FindDamage()
+        .Select(gap => new KeyRange(gap.KeyBefore is null ? [] : KeyRange.After(gap.KeyBefore), gap.KeyAfter));
+
+    /// <summary>Lists the keys of the heads that can be read.</summary>
+    public IEnumerable<byte[]> ListIntactKeys() => _heads.ReadIntact(static row => row.CopyKey());
 
     /// <summary>Reads the file past the cache. It gives the size of each piece, and ends with null if the file is not intact.</summary>
     public IEnumerable<int?> Verify()
