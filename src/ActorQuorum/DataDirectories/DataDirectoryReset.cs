@@ -26,14 +26,14 @@ internal static class DataDirectoryReset
     /// </summary>
     public static void Begin(
         IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes,
-        KeyValueStore machine, DurableState durable, DateTimeOffset now, OfflineStorage? source = null)
+        KeyValueStore machine, DurableState durable, DateTimeOffset now, OfflineStorage? source = null, IndexSalvage? salvage = null)
     {
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
             if (durable.Snapshot.Index > 0)
             {
                 var head = new SnapshotHeader(identity.ClusterId, 0, durable.Snapshot, now);
-                new EraSnapshot(files, root, identity).Write(machine, head, source?.ValueFiles, segmentSizeBytes);
+                new EraSnapshot(files, root, identity).Write(machine, head, source?.ValueFiles, segmentSizeBytes, salvage);
             }
 
             WriteLog(log, durable, source?.Load(durable.Entries) ?? durable.Entries);

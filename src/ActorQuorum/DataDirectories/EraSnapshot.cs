@@ -17,7 +17,8 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
     /// <param name="head">The header.</param>
     /// <param name="inherited">The previous era's files, if the state refers to them. They are taken over unread, with any damage.</param>
     /// <param name="fileBytes">The size of new value files.</param>
-    public void Write(KeyValueStore machine, SnapshotHeader head, ValueFiles? inherited, long fileBytes)
+    /// <param name="salvage">Replaces the index, if that is damaged.</param>
+    public void Write(KeyValueStore machine, SnapshotHeader head, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
     {
         // Index files never change, so they are taken over together with the value files that they refer to.
         inherited ??= machine.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
@@ -25,10 +26,10 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
         var copier = new ValueCopier(values, requireRoom: _ => { });
-        if (inherited is not null) Inherit(inherited, values.Files);
+        if (inherited is not null) Inherit(inherited, values.Files, withIndex: salvage is null);
         long sizeBytes;
         using (var writer = snapshots.Begin(head))
-        using (var capture = machine.CaptureOwn())
+        using (var capture = salvage is null ? machine.CaptureOwn() : machine.Capture(old => new SalvageCapture(old, salvage, values)))
         {
             var references = head.HasReferences ? new ReferenceWriter(writer) : null;
             ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
@@ -46,10 +47,10 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
     private static bool HasLargeValues(KeyValueStore machine) => machine.View.Keys.Versions().Any(value => value.Reference is not null);
 
     /// <summary>Both eras can use a linked file, because no file is changed after its node has stopped. A backup is copied.</summary>
-    private void Inherit(ValueFiles from, ValueFiles to)
+    private void Inherit(ValueFiles from, ValueFiles to, bool withIndex)
     {
         files.CreateDirectory(_valueDirectory);
-        foreach (var file in from.All.Concat(from.Indexes).Where(file => !file.IsMissing))
+        foreach (var file in from.All.Concat(withIndex ? from.Indexes : []).Where(file => !file.IsMissing))
         {
             var (existing, added) = (from.GetPath(file.Number), to.GetPath(file.Number, file.IsIndex));
             var isOwn = Path.GetDirectoryName(Path.GetDirectoryName(existing)) == Path.GetDirectoryName(_valueDirectory);
@@ -57,6 +58,10 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         }
 
         files.FlushDirectory(_valueDirectory);
+
+        // A new file must not get the number of a value file, even of a missing one.
+        if (withIndex) return;
+        foreach (var file in from.All) to.Open(ValueFiles.ToLocation(file.Number, 0), length: 0);
     }
 
     private void Copy(string from, string to)

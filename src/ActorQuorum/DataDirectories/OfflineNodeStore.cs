@@ -6,7 +6,6 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Operations;
 
@@ -157,7 +156,7 @@ internal sealed class OfflineNodeStore : IDisposable
         Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
         IEnumerable<Entry> rest = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
         soloState = soloState with { Entries = [.. soloState.Entries, raise, .. rest] };
-        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source);
+        DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source, stored.Salvage);
     }
 
     /// <param name="Snapshot">The state in the newest snapshot, or an empty store if there is no snapshot.</param>
@@ -179,11 +178,28 @@ internal sealed class OfflineNodeStore : IDisposable
         /// <summary>When the backup was saved. Null for the state of a data directory.</summary>
         public DateTimeOffset? SavedAt { get; init; }
 
+        /// <summary>The keys that a new cluster keeps. Null unless <see cref="CheckIndex"/> has found damage.</summary>
+        public IndexSalvage? Salvage { get; private init; }
+
+        /// <summary>Reads all index files. If one is damaged, it returns a state with a <see cref="Salvage"/>.</summary>
+        public StoredState CheckIndex()
+        {
+            if (IndexSalvage.Find(Snapshot.View.Index) is not { } salvage) return this;
+
+            // A member that joins must get the new snapshot. Applying the older entries would give it other keys.
+            var durable = Durable with
+            {
+                Base = new(Durable.Snapshot.Index, Durable.Snapshot.Term, IsReset: false),
+                Entries = [.. Durable.Entries.Where(entry => entry.Index > Durable.Snapshot.Index)],
+            };
+            return this with { Durable = durable, Salvage = salvage };
+        }
+
         /// <summary>Reads all values of the snapshot, and returns the keys that have damaged ones.</summary>
+        /// <exception cref="ValueUnavailableException">The index is damaged, and the state has no salvage.</exception>
         public List<LostKey> FindLostKeys()
         {
-            if (Snapshot.View.Index.Older.FindDamaged() is { } damaged)
-                throw new DataDirectoryException($"The index file {damaged} is damaged. Choose another member, or restore a backup.");
+            if (Salvage is not null) return Salvage.LostValues;
             var (view, scan, lost) = (Snapshot.View, new ValueScan(), new List<StoredValue>());
             scan.Advance(view.Index, long.MaxValue, (version, _) =>
             {

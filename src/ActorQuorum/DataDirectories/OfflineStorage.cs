@@ -14,6 +14,9 @@ namespace ActorQuorum.DataDirectories;
 /// </summary>
 internal sealed class OfflineStorage : IDisposable
 {
+    /// <summary>A salvage looks up all keys in order, so it reads each block many times in a row.</summary>
+    private const int CacheBytes = 4 << 20;
+
     private readonly List<IDisposable> _open = [];
     private readonly SnapshotFiles _snapshots;
     private readonly WriteAheadLog _log;
@@ -25,7 +28,8 @@ internal sealed class OfflineStorage : IDisposable
         var identity = directory.Identity;
         try
         {
-            var values = Own(new ValueStore(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()));
+            var valueDirectory = EraDirectories.GetValuePath(directory.Root, identity.Era);
+            var values = Own(new ValueStore(files, valueDirectory, new() { CacheBytes = CacheBytes }));
             (_snapshots, _inlineBytes) = (new(files, directory.SnapshotDirectory, identity.ClusterId, values), options.InlineBytes);
             _log = Own(StoredLog.Open(files, directory, options, notes: [], out var group));
             var snapshot = _snapshots.Restore(() => new InPlaceRestore(this, Snapshot.BeginRestore()), notes: []);

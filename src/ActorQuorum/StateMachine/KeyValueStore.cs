@@ -102,7 +102,8 @@ internal sealed partial class KeyValueStore
     public IStateCapture CaptureOwn() =>
         _index.HasFiles ? Capture(head => new FileListCapture(head, View.Index, _agreedIndex, Values, IndexChanges)) : Capture();
 
-    private KeyValueCapture Capture(Func<StateHead, IStateCapture> beginKeys)
+    /// <summary>Captures the state with other keys. The function gets the head of the current state.</summary>
+    public KeyValueCapture Capture(Func<StateHead, IStateCapture> beginKeys)
     {
         Interlocked.Increment(ref _captures);
         return new KeyValueCapture(View, _writes.Capture(), beginKeys, () => Interlocked.Decrement(ref _captures));

@@ -67,7 +67,7 @@ internal static class SoloCommand
         OfflineNode node, GiveUpOptions giveUp, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
     {
         using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
-        var state = store.Read();
+        var state = store.Read().CheckIndex();
         Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
@@ -75,6 +75,8 @@ internal static class SoloCommand
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
         var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, OfflineNode.NewClusterId, DateTimeOffset.UtcNow, lost);
+        if (state.Salvage is { } salvage)
+            Console.WriteLine($"The new index has {salvage.KeptKeys} keys, and no history before revision {state.Snapshot.Revision}.");
         if (lost.Count > 0)
             Console.WriteLine("At its start, the node deletes the keys with a damaged current value, and compacts the history.");
         Console.WriteLine(string.Create(

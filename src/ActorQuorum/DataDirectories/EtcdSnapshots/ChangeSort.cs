@@ -1,4 +1,3 @@
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
