@@ -15,6 +15,9 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private const int IdStep = 1000;
     private const int MinTtlSeconds = 2;
     private const int TtlChoices = 6;
+
+    private static readonly TimeSpan s_probePeriod = TimeSpan.FromMilliseconds(50);
+
     private long _id = number;
     private string _key = "";
     private long _ttlSeconds;
@@ -54,7 +57,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         switch (Random.Below(16))
         {
             case 0: Start(); break;
-            case 1: Send(node => Cluster.RevokeLease(node, _id, TimeoutSeconds), _ => Start()); break;
+            case 1: Revoke(); break;
             case < 5: Read(); break;
             default: Renew(); break;
         }
@@ -85,6 +88,33 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
                 });
             }
         });
+    }
+
+    /// <summary>Keep-alives continue while a revoke is slow. The leader must not confirm one between the commit and the applying.</summary>
+    private void Revoke()
+    {
+        var id = _id;
+        var hasEnded = false;
+        var renewedAt = TimeSpan.Zero;
+        After(s_probePeriod, Probe);
+        Send(node => Cluster.RevokeLease(node, id, TimeoutSeconds), revoked =>
+        {
+            hasEnded = true;
+            if (revoked.Result is { IsSuccess: true }) Cluster.Invariants.Leases.CheckRevoked(id, renewedAt);
+            Start();
+        });
+
+        void Probe()
+        {
+            if (hasEnded || Cluster.Leader is not { IsRunning: true } leader) return;
+            var sentAt = Cluster.Now;
+            var request = Cluster.KeepAlive(leader, id, TimeoutSeconds);
+            request.Completed = () =>
+            {
+                if (request.Result is { IsSuccess: true }) renewedAt = sentAt;
+                After(s_probePeriod, Probe);
+            };
+        }
     }
 
     private void Read() => Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>

@@ -18,6 +18,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
     private const long Million = 1_000_000;
     private readonly Dictionary<long, TimeSpan> _lastsUntil = [];
     private readonly Dictionary<long, TimeSpan> _expiredAt = [];
+    private readonly Dictionary<long, TimeSpan> _revokedAt = [];
     private int _checkedCount = committed.Entries.Count;
 
     /// <summary>Records a renewal and returns the time until which the client can rely on the lease.</summary>
@@ -29,12 +30,22 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
         return _lastsUntil[id];
     }
 
+    /// <summary>Checks a revoke that has succeeded against the time when the last successful keep-alive was sent.</summary>
+    public void CheckRevoked(long id, TimeSpan renewedAt)
+    {
+        if (!_revokedAt.TryGetValue(id, out var revokedAt)) return;
+        Require(
+            renewedAt <= revokedAt,
+            $"lease {id} was revoked at {revokedAt.TotalSeconds:F3} s, but a keep-alive from {renewedAt.TotalSeconds:F3} s succeeded");
+    }
+
     public override void Changed(SimulatedNode node, CoreView before)
     {
         for (; _checkedCount < committed.Entries.Count; _checkedCount++)
         {
             var entry = committed.Entries[_checkedCount].Entry;
             if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) continue;
+            if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var lease) is null) _revokedAt[lease.Id] = simulation.Now;
             if (kind != CommandKind.LeasesExpired || !LeaseRequests.TryReadExpired(request, out var ids)) continue;
             foreach (var id in ids)
             {
