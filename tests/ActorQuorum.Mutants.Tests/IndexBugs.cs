@@ -12,11 +12,11 @@ public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("index file not flushed before its snapshot", ["PowerLoss"],
-            new Edit(Node + "Durability/Tables/TableWriter.cs", "File.Writing!.Flush();", "")),
+            new Edit(Node + "Durability/Tables/BlockWriter.cs", "File.Writing!.Flush();", "")),
         Bug("index file deleted while a snapshot lists it", ["Crash"],
-            new Edit(Node + "Actors/Values/IndexReclaimer.cs", "|| disk.Snapshots.RefersTo(file.Number)", "")),
+            new Edit(Node + "Actors/Indexes/IndexAccount.cs", "|| disk.Snapshots.RefersTo(file.Number)", "")),
         Bug("merge drops a tombstone that hides an older run", ["Crash"],
-            new Edit(State + "Index/RunMerge.cs", ">= oldest || coversLive", ">= oldest")),
+            new Edit(State + "Runs/RunWriter.cs", "< compacted && !coversLive", "< compacted")),
         Bug("value file retired although it was open at the capture", ["Crash"],
             new Edit(State + "FileListCapture.cs", "in _complete.Where(", "in _complete.Concat(store.Files.All).Where(")),
         Bug("transfer leaves out compacted deletes", ["Partition", "Crash"],
@@ -24,6 +24,14 @@ public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(State + "KeyValueRestore.cs", "CheckCount(source, files.Runs.NetKeys);", "")),
         Bug("damaged index is not replaced", ["DamageValues"],
             new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = node.IsIndexDamaged,", "")),
+        Bug("merge step loses a version when it cuts within a key", ["Crash"],
+            new Edit(State + "Runs/RunWriter.cs", "new(next.Key, next.ModRevision)", "new(next.Key, next.ModRevision - 1)")),
+        Bug("values that a merge step has moved are not flushed", ["PowerLoss"],
+            new Edit(State + "Merges/MergeStep.cs", "Values?.Flush();", "")),
+        Bug("list of layers forgets a cut", ["Crash"],
+            new Edit(State + "Runs/FileSlice.cs", "_isWhole ? 0 : 1); if (_isWhole) return;", "0); if (File is not null) return;")),
+        Bug("range repair drops the older versions of a key", ["DamageValues"],
+            new Edit(Node + "Actors/Indexes/RangeDonor.cs", "!readable.Accept(next)", "!readable.Accept(next) || !readable.IsNewKey")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -23,6 +23,8 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("keep-alive answered while the log gives the lease less time",
             new Edit(Clock, "? LeaseState.Recorded : LeaseState.Alive;", "? LeaseState.Alive : LeaseState.Alive;"))
             with { Faults = ["HandOver"] },
+        Bug("keep-alive answered while a revoke waits to be applied", new Edit(Node, "&& !_revokes.ContainsValue(id)", ""))
+            with { Faults = ["StalledActor", "SlowDisk"] },
         Bug("leader does not track leases restored from a snapshot",
             new Edit(Store, "changes = _areLeasesReplaced", "changes = _leaseChanges is null"))
             with { Snapshots = true, Faults = ["Crash"] },

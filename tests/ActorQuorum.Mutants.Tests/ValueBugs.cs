@@ -25,11 +25,11 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("checksum of a value not verified", ["DamageValues"],
             new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& (crc is null || Crc32C.Append(0, into) == crc) ?", "?")),
         Bug("old versions skipped when space is reclaimed", ["Crash"],
-            new Edit(State + "Index/ValueScan.cs", "index.Versions(NextKey)", "index.Versions(NextKey).DistinctBy(next => next.Key)")),
+            new Edit(State + "Merges/ValueScan.cs", "index.Versions(NextKey)", "index.Versions(NextKey).DistinctBy(next => next.Key)")),
         Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
             new Edit(
-                "src/ActorQuorum/Durability/Values/ValueCopier.cs", "_file.EndWriting();",
-                "_file.EndWriting(); _file.State = ValueFileState.Sealed;")),
+                "src/ActorQuorum/Durability/Values/ValueCopier.cs", "_file = null;",
+                "_file?.State = ValueFileState.Sealed; _file = null;")),
         Bug("entry from the disk used after a truncation", ["Partition", "Delay", "Loss", "OneWayCut", "HandOver"],
             new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", ""))
             with { Nodes = 5, Seconds = 20 },
