@@ -16,7 +16,7 @@ public sealed class BoundedStepTests
     private const long Lease = 5;
     private const int Runs = 4;
 
-    private readonly ValueRig _rig = IndexRig.Create(memoryBytes: 50_000, segmentBytes: 64_000);
+    private ValueRig _rig = IndexRig.Create(memoryBytes: 50_000, segmentBytes: 64_000);
 
     private RunSet Layers => _rig.Store.View.Index.Older;
 
@@ -140,9 +140,11 @@ public sealed class BoundedStepTests
     [Fact]
     public void A_watch_of_a_quiet_key_does_not_read_the_history_of_the_others()
     {
+                // Each run is one file, and its range includes the key.
+        _rig = IndexRig.Create(memoryBytes: 16 << 20, segmentBytes: 16 << 20);
         Fill(16_000);
-        _rig.Put("quiet", "v");
-        using var watch = _rig.Store.Watches.Open(new(new("quiet"u8.ToArray(), default)), 2, static () => { });
+        _rig.Put("key08", "v");
+        using var watch = _rig.Store.Watches.Open(new(new("key08"u8.ToArray(), default)), 2, static () => { });
         List<KeyVersion> changes = [];
 
         var readBytes = _rig.CountReadBytes(() =>
@@ -150,7 +152,7 @@ public sealed class BoundedStepTests
             while (changes.Count == 0) watch.Read(changes, 100, long.MaxValue);
         });
 
-        readBytes.ShouldBeLessThan(Layers.FileBytes / 50);
+                readBytes.ShouldBeLessThan(Layers.Files.Sum(file => file.Summary.ChangeBytes) / 10);
     }
 
     private static string Key(int number) => $"key{number:00000}-{new string('k', 20)}";

@@ -122,7 +122,7 @@ public sealed class IndexUpkeepTests
             [Fact]
     public void An_idle_node_without_index_files_repeats_a_snapshot_that_had_no_room()
     {
-        var cluster = new SimulatedCluster(1, seed: 5, node => node with { Snapshot = new() { Entries = 1 } });
+        var cluster = new SimulatedCluster(1, seed: 5);
         var node = cluster.RunUntilLeader();
         cluster.RunFor(TimeSpan.FromSeconds(3));
         node.Disk.CapacityBytes = node.Disk.UsedBytes + (node.Actors!.Replica.Options.Log.ReserveBytes / 3);

@@ -31,13 +31,17 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_pauseAfterGivingUp = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_maxWaitForTrees = TimeSpan.FromSeconds(30);
+
 
     private readonly HashSet<MemberId> _refusedBy = [];
     private RangeRepair? _repair;
     private (MemberId To, TimeSpan SentAt)? _request;
     private long _number = node.FirstNumber;
     private int _failures;
-    private TimeSpan _retryAt;
+        private TimeSpan _retryAt;
+    private TimeSpan? _waitingSince;
+
     private bool _isBusy;
     private volatile bool _awaitsPublication;
 
@@ -65,9 +69,10 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         var damaged = index.Older.Damaged;
         if (damaged is null) _failures = 0;
         IsActive = damaged is not null && !isReceivingSnapshot && context.Now >= _retryAt;
+                if (!IsActive || !index.Older.HasTrees) _waitingSince = null;
         if (!IsActive || !merger.IsAtRest) return;
-        var isBlocked = node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
-        if (index.Older.HasTrees && damaged is { IsBeyondHealing: false } && !isBlocked) return;
+        if (index.Older.HasTrees && damaged is { IsBeyondHealing: false } && WaitForTrees()) return;
+
         if (index.Older.HasTrees || damaged!.IsBeyondHealing || values.Damaged.Lost.WantedSnapshotIndex > 0) GiveUp();
         else Begin(index, attempt: _failures);
     }
@@ -169,6 +174,15 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             node.StorageLogger.LogInformation(
                 "{Node} has rewritten a damaged index file, with {Bytes} bytes from other members.", node.Name, repair.ReceivedBytes);
         });
+    }
+
+        /// <summary>A repair needs all layers in files. Returns false if no snapshot has written the trees in time.</summary>
+    private bool WaitForTrees()
+    {
+        // During a replay, a node takes no snapshot unless it is asked to.
+        if (_waitingSince is null) context.Storage.Tell(SnapshotRequested.Instance);
+        _waitingSince ??= context.Now;
+        return context.Now - _waitingSince < s_maxWaitForTrees && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
     }
 
     private void GiveUp()
