@@ -137,6 +137,19 @@ public sealed class BoundedStepTests
         _rig.CountReadBytes(() => _rig.Store.View.Query(other)).ShouldBeLessThanOrEqualTo(before);
     }
 
+        [Fact]
+    public void A_step_reads_little_of_a_delete_whose_keys_share_a_long_prefix()
+    {
+        var prefix = new string('p', 2 * KeyFileSummary.MaxBoundBytes);
+        for (var i = 0; i < 2000; i++) _rig.Put($"{prefix}{i:0000}", "v");
+        _rig.Flush();
+        _rig.Apply(DeleteRange("p", "q"));
+        _rig.Flush();
+        var fileBytes = Layers.FileBytes;
+
+        _rig.CountReadBytes(() => _rig.Merge(steps: 1)).ShouldBeLessThan(fileBytes / 4);
+    }
+
     [Fact]
     public void A_watch_of_a_quiet_key_does_not_read_the_history_of_the_others()
     {

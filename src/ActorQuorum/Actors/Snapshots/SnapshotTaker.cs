@@ -13,8 +13,8 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <summary>Writes snapshots of this node's state.</summary>
 internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk disk)
 {
-    /// <summary>Only the first index file of a large store reaches this size.</summary>
-    private const long ProgressBytes = 32 << 20;
+    /// <summary>Only the first index files of a large store reach this size.</summary>
+    private const long ProgressBytes = 96 << 20;
 
     private readonly ByteRateLimiter _writeRate = new(node.SnapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
@@ -116,7 +116,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         if (draft.Capture.IndexBytes / ProgressBytes > (draft.Capture.IndexBytes - draft.PieceBytes) / ProgressBytes && draft.HasMore)
         {
             node.StorageLogger.LogInformation(
-                "{Node} has written about {MiB} MiB of keys to an index file so far.", node.Name, draft.Capture.IndexBytes >> 20);
+                "{Node} has written about {MiB} MiB of keys to index files so far.", node.Name, draft.Capture.IndexBytes >> 20);
         }
 
         if (draft.Failure is { } why) AbandonDraft(draft, why);

@@ -173,7 +173,7 @@ internal sealed class MergeStep : IDisposable
     {
         if (_index.All[at] is not Removal removal) return ((FileRun)_index.All[at]).After(cut, copiedBytes);
         var end = removal.LastRevision > cut.Revision ? KeyRange.After(cut.Key) : cut.Key;
-        return removal.Without(new([], end), _index.From(at + 1), _sizes);
+        return removal.From(end, _index.From(at + 1), _sizes);
     }
 
     private void Complete(RunWriter writer, ImmutableArray<ILayer> rest)

@@ -138,12 +138,24 @@ internal sealed class Removal : ILayer
     /// <summary>Returns the removal without a range of keys. It reads what remains of the spans that the range divides.</summary>
     public Removal Without(KeyRange keys, RunSet below, KeySizes sizes)
     {
-        var spans = Spans.SelectMany(span => span.Keys.Overlaps(keys) ? span.Keys.Except(keys).Select(Measure) : [span]);
+                var spans = Spans.SelectMany(
+            span => span.Keys.Overlaps(keys) ? span.Keys.Except(keys).Select(part => Measure(part, below, sizes)) : [span]);
         return new(LastRevision, Lease, [.. spans.Where(span => span.Count > 0)]);
-
-        RemovedSpan Measure(KeyRange part) =>
-            Tombstones(below, part).Aggregate(new RemovedSpan(part), (span, tombstone) => span.With(tombstone, sizes));
     }
+
+    /// <summary>Returns the part from a key on. It reads only keys that it cuts off, because a span of long keys can be huge.</summary>
+    public Removal From(byte[] key, RunSet below, KeySizes sizes)
+    {
+        var rest = Spans[FindSpan(key)..];
+        if (rest.IsEmpty || rest[0].Keys.StartsAfter(key)) return new(LastRevision, Lease, rest);
+        var span = rest[0];
+        var cut = Measure(span.Keys with { To = key }, below, sizes);
+        var kept = new RemovedSpan(
+            span.Keys with { From = key }, span.Count - cut.Count, span.TombstoneBytes - cut.TombstoneBytes, span.History - cut.History);
+        Invariant.Check(kept.Count >= 0, $"revision {LastRevision} deletes more keys than it has counted");
+        return new(LastRevision, Lease, kept.Count == 0 ? rest[1..] : rest.SetItem(0, kept));
+    }
+
 
     /// <summary>Returns the removal with further spans, which must not overlap its own.</summary>
     public Removal With(IEnumerable<RemovedSpan> added)
@@ -183,6 +195,9 @@ internal sealed class Removal : ILayer
 
         return false;
     }
+
+        private RemovedSpan Measure(KeyRange keys, RunSet below, KeySizes sizes) =>
+        Tombstones(below, keys).Aggregate(new RemovedSpan(keys), (span, tombstone) => span.With(tombstone, sizes));
 
     /// <summary>Returns the first span that does not end before a key.</summary>
     private int FindSpan(ReadOnlySpan<byte> key)
