@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.TestKit.Cluster;

@@ -4,7 +4,6 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
