@@ -50,6 +50,7 @@ public sealed class IndexRepairTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
     public void A_missing_file_is_replaced_without_a_snapshot(int seed)
     {
         var rig = new DamagedCluster(seed);
@@ -67,6 +68,7 @@ public sealed class IndexRepairTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
     public void Several_damaged_places_of_one_member_are_repaired_without_a_snapshot(int seed)
     {
         var rig = new DamagedCluster(seed);
@@ -81,6 +83,7 @@ public sealed class IndexRepairTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
     public void Members_that_are_all_damaged_at_different_places_repair_each_other(int seed)
     {
         var rig = new DamagedCluster(seed);
@@ -115,6 +118,7 @@ public sealed class IndexRepairTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
     public void Damage_under_a_removal_does_not_bring_its_keys_back(int seed)
     {
         var rig = new DamagedCluster(seed);
@@ -131,6 +135,7 @@ public sealed class IndexRepairTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
     public void Damage_in_an_unfinished_merge_is_repaired(int seed)
     {
         var rig = new DamagedCluster(seed, rateBytes: 20_000);
@@ -152,6 +157,7 @@ public sealed class IndexRepairTests
 
     [Theory]
     [MemberData(nameof(Seeds))]
+    [Trait("Length", "long")]
     public void Writes_a_compaction_and_a_crash_during_a_repair_do_no_harm(int seed)
     {
         var rig = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
