@@ -6,6 +6,7 @@ using ActorQuorum.Cli.Invocation;
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>Parses each <c>aq</c> command in the docs, without running it.</summary>
+[Collection("Command line")] // All command trees share their options, so only one test at a time may build one.
 public sealed partial class CommandTests
 {
     private const string Program = "src/ActorQuorum.Cli";

@@ -1,6 +1,7 @@
 namespace ActorQuorum.Docs.Tests;
 
 /// <summary>The lists of commands, settings and metrics are generated from the code, between two comments in each page.</summary>
+[Collection("Command line")] // All command trees share their options, so only one test at a time may build one.
 public sealed class ReferenceTests
 {
     private const string RewriteVariable = "ACTORQUORUM_REWRITE_REFERENCE";
