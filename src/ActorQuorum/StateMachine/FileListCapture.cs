@@ -19,9 +19,8 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     private readonly long _holdCount = store?.Files.HoldCount ?? 0;
     private readonly List<ValueFile> _complete = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
     private RunSet _runs = index.Older;
-        private MergeStep? _step;
+    private MergeStep? _step;
     private bool _rewritesAll;
-
 
     public bool AllowsReferences => true;
 
@@ -48,7 +47,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     public void OnPlaced(SnapshotReferences references)
     {
         // A received snapshot may have taken over some of the files.
-                if (store?.Files.HoldCount != _holdCount) return;
+        if (store?.Files.HoldCount != _holdCount) return;
 
         // If a merge has ended in the meantime, the state keeps its old files, and they can refer to more value files.
         if (_rewritesAll) return;
@@ -70,7 +69,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         _pins.Add(new RunSet(outputs).Pin());
         _runs = _runs.Replace(_step.Inputs, outputs);
         changes.Add(_step);
-                _step = null;
+        _step = null;
     }
 
     /// <summary>If the tombstones of the trees find no room, what remains of the whole index may be smaller than they are.</summary>
@@ -81,5 +80,4 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         _rewritesAll |= lacksRoom && isSmaller && _runs.Damaged is null;
         return _rewritesAll ? new(0, _runs.All.Length) : new(_runs.All.IndexOf(layer), Count: 1);
     }
-
 }

@@ -65,7 +65,7 @@ internal sealed partial class KeyValueStore
         get
         {
             if (!_index.HasFiles || DiskRoomBytes is not { } roomBytes) return null;
-            
+
             // The member that lacks space may be another one.
             if (!_alarms.IsEmpty && _alarms.Raised.Any(static alarm => alarm.Type == AlarmType.Nospace)) roomBytes = 0;
             var index = _index.Current;
@@ -75,11 +75,10 @@ internal sealed partial class KeyValueStore
             var use = IndexUse.Of(index);
             var historyBytes = Math.Max(use.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
             var keptBytes = sizeBytes - use.GarbageBytes;
-            
+
             // Garbage counts as room only while some is left. Otherwise the next merge must free the history too.
             var limitBytes = roomBytes > 0 ? sizeBytes + roomBytes : keptBytes;
             return historyBytes < MinDiskGainBytes ? null : new(limitBytes, keptBytes, keptBytes, keptBytes - historyBytes);
-
         }
     }
 

@@ -26,13 +26,13 @@ public sealed class BoundedStepTests
     public void A_merge_of_all_runs_fits_into_the_room_of_one_step(int keys)
     {
         Fill(keys);
-                var roomBytes = RunSet.FilesPerStep * _rig.Values.IndexFileBytes;
+        var roomBytes = RunSet.FilesPerStep * _rig.Values.IndexFileBytes;
         _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + roomBytes + _rig.Snapshots.Newest!.SizeBytes;
 
         _rig.Step(new(0, Runs));
         while (_rig.Plan().Unfinished.Any())
         {
-                        // A snapshot does not replace one of the same entry.
+            // A snapshot does not replace one of the same entry.
             _rig.Apply(LeaseRequests.Revoke(Lease + 1));
 
             _rig.Flush();
@@ -40,7 +40,7 @@ public sealed class BoundedStepTests
         }
 
         Layers.Files.ShouldAllBe(file => file.Summary.SizeBytes < _rig.Values.IndexFileBytes * 1.1);
-                Layers.All.ShouldHaveSingleItem().NetKeys.ShouldBe(keys);
+        Layers.All.ShouldHaveSingleItem().NetKeys.ShouldBe(keys);
         Layers.FileBytes.ShouldBeGreaterThan(roomBytes);
     }
 
@@ -48,7 +48,7 @@ public sealed class BoundedStepTests
     public void A_restart_repeats_no_finished_step()
     {
         Fill(4000);
-                _rig.Merge(steps: 3);
+        _rig.Merge(steps: 3);
         var finished = ((FileRun)Layers.All[0]).Files.Select(file => file.File.Number).ToList();
         _rig.Apply(LeaseRequests.Grant(Lease + 1, 60));
         _rig.Flush();
@@ -137,7 +137,7 @@ public sealed class BoundedStepTests
         _rig.CountReadBytes(() => _rig.Store.View.Query(other)).ShouldBeLessThanOrEqualTo(before);
     }
 
-        [Fact]
+    [Fact]
     public void A_step_reads_little_of_a_delete_whose_keys_share_a_long_prefix()
     {
         var prefix = new string('p', 2 * KeyFileSummary.MaxBoundBytes);
@@ -153,7 +153,7 @@ public sealed class BoundedStepTests
     [Fact]
     public void A_watch_of_a_quiet_key_does_not_read_the_history_of_the_others()
     {
-                // Each run is one file, and its range includes the key.
+        // Each run is one file, and its range includes the key.
         _rig = IndexRig.Create(memoryBytes: 16 << 20, segmentBytes: 16 << 20);
         Fill(16_000);
         _rig.Put("key08", "v");
@@ -165,7 +165,7 @@ public sealed class BoundedStepTests
             while (changes.Count == 0) watch.Read(changes, 100, long.MaxValue);
         });
 
-                readBytes.ShouldBeLessThan(Layers.Files.Sum(file => file.Summary.ChangeBytes) / 10);
+        readBytes.ShouldBeLessThan(Layers.Files.Sum(file => file.Summary.ChangeBytes) / 10);
     }
 
     private static string Key(int number) => $"key{number:00000}-{new string('k', 20)}";

@@ -26,8 +26,8 @@ public sealed class IndexCostTests
     {
         _rig.Apply(LeaseRequests.Grant(Lease, 60));
         for (var i = 0; i < Keys; i++) _rig.Apply(StoredText.Put(ValueRig.Key(i), "v", i % 2 * Lease));
-                _rig.Flush();
-                _fileBytes = _rig.Store.View.Index.Older.FileBytes;
+        _rig.Flush();
+        _fileBytes = _rig.Store.View.Index.Older.FileBytes;
     }
 
     [Fact]

@@ -12,12 +12,11 @@ namespace ActorQuorum.Tests.IndexFiles;
 /// <summary>Does the background work on the index files of a <see cref="ValueRig"/>.</summary>
 internal static class IndexRig
 {
-        public static ValueRig Create(long memoryBytes = 1 << 20, ProcessorSet? processors = null, int segmentBytes = 16_000)
+    public static ValueRig Create(long memoryBytes = 1 << 20, ProcessorSet? processors = null, int segmentBytes = 16_000)
     {
         var options = ValueRig.Options with { IndexMemoryBytes = memoryBytes, BlockBytes = 256, FileBytes = segmentBytes };
         return new(options, processors, ValueFiles.IndexSuffix);
     }
-
 
     /// <summary>Takes a snapshot that lists index files, and deletes all files that it releases.</summary>
     public static SnapshotFile Flush(this ValueRig rig)
@@ -41,18 +40,15 @@ internal static class IndexRig
         this ValueRig rig, int first = 0, int count = int.MaxValue, bool movesValues = false, int steps = int.MaxValue)
     {
         count = Math.Min(count, rig.Store.View.Index.Older.All.Length - first);
-                if (count <= 0) return 0;
+        if (count <= 0) return 0;
         if (rig.Plan().Unfinished.Any(other => other.First < first + count && first < other.End))
- 
         {
             rig.ContinueMerges(steps);
             return 0;
         }
 
-
-
         rig.Values.Writer.Seal();
-                var emptied = rig.Values.Files.All.Where(_ => movesValues).Select(file => file.Number).ToHashSet();
+        var emptied = rig.Values.Files.All.Where(_ => movesValues).Select(file => file.Number).ToHashSet();
         var mover = new ValueMover(rig.Values) { Emptied = emptied };
 
         var hasMore = rig.Step(new(first, count), mover);
@@ -61,11 +57,10 @@ internal static class IndexRig
         return mover.MovedBytes;
     }
 
-        /// <summary>Takes further steps of the merges that have begun.</summary>
+    /// <summary>Takes further steps of the merges that have begun.</summary>
     public static void ContinueMerges(this ValueRig rig, int steps = int.MaxValue)
     {
         for (var taken = 0; taken < steps && rig.Plan().Unfinished.Any(); taken++) rig.Step(rig.Plan().Unfinished.First());
-
     }
 
     public static MergePlanner Plan(this ValueRig rig) => new(rig.Store.View.Index, rig.Values);
@@ -74,7 +69,7 @@ internal static class IndexRig
     public static bool Step(this ValueRig rig, MergeChoice choice, ValueMover? mover = null)
     {
         var index = rig.Store.View.Index;
-                var hasTree = index.Older.All[choice.First..choice.End].OfType<MemoryRun>().Any();
+        var hasTree = index.Older.All[choice.First..choice.End].OfType<MemoryRun>().Any();
         var step = new MergeStep(rig.Values, index.Older, choice, index.Horizon) { IsBounded = !hasTree, Values = mover };
         while (step.Outputs is null) step.Advance(500);
         rig.Store.IndexChanges.Add(step);

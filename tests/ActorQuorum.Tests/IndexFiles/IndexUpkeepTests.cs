@@ -103,7 +103,7 @@ public sealed class IndexUpkeepTests
     public void Writes_are_slowed_while_merging_is_behind()
     {
         Start(log => log with { MaintenanceRateBytes = 3000, IndexMemoryBytes = 1000 });
-                var mostLayers = 0;
+        var mostLayers = 0;
         for (var i = 300; i < 800; i++)
         {
             var put = _cluster.Put(_leader, $"k{i}", new('v', 100));
@@ -115,10 +115,9 @@ public sealed class IndexUpkeepTests
         mostLayers.ShouldBeInRange(MergePlanner.MaxLayers, MergePlanner.MaxLayers + 6);
         _leader.Actors!.View.Problems.Find(ProblemKind.IndexBacklog).ShouldNotBeNull();
         _cluster.RunUntil(() => _leader.Actors!.View.Problems.Find(ProblemKind.IndexBacklog) is null, "merging has caught up", 120);
-
     }
 
-            [Fact]
+    [Fact]
     public void An_idle_node_without_index_files_repeats_a_snapshot_that_had_no_room()
     {
         var cluster = new SimulatedCluster(1, seed: 5);

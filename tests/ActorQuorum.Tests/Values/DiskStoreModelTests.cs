@@ -104,7 +104,7 @@ public sealed class DiskStoreModelTests
     }
 
     [Theory]
-        [InlineData(0, 100, 16, 600)]
+    [InlineData(0, 100, 16, 600)]
     [InlineData(0, 8, 16, 600)]
     [InlineData(4000, 600, 100, 4000)]
     [InlineData(1 << 20, 1 << 20, 2048, 16_000)]
@@ -112,7 +112,7 @@ public sealed class DiskStoreModelTests
     [Trait("Length", "long")]
     public void Index_files_change_no_result_digest_or_size(int cacheBytes, int memoryBytes, int blockBytes, int segmentBytes)
     {
-                var options = ValueRig.Options with
+        var options = ValueRig.Options with
         {
             CacheBytes = cacheBytes, IndexMemoryBytes = memoryBytes, BlockBytes = blockBytes, FileBytes = segmentBytes,
         };
@@ -122,7 +122,7 @@ public sealed class DiskStoreModelTests
         {
             var pair = new Pair(new(options, s_processors, countedSuffix: ""));
             foreach (var step in script) step.Run(pair);
-                        pair.Reopen();
+            pair.Reopen();
             steps += pair.Steps;
             pair.Disk.Memory.TakenBytes.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
@@ -158,11 +158,10 @@ public sealed class DiskStoreModelTests
 
         public ValueRig Disk { get; }
 
-                public long MovedBytes { get; private set; }
+        public long MovedBytes { get; private set; }
 
         /// <summary>How often a merge was found unfinished.</summary>
         public int Steps { get; private set; }
-
 
         public void Write(ReadOnlyMemory<byte> command)
         {
@@ -181,8 +180,7 @@ public sealed class DiskStoreModelTests
             Format(Disk.Store.View.Query(query)).ShouldBe(Format(_memory.View.Query(query)));
         }
 
-                public void Watch(byte[] key, byte[] end) => ReadChanges(Disk.Store, key, end).ShouldBe(ReadChanges(_memory, key, end));
-
+        public void Watch(byte[] key, byte[] end) => ReadChanges(Disk.Store, key, end).ShouldBe(ReadChanges(_memory, key, end));
 
         public void Reclaim()
         {
@@ -219,7 +217,7 @@ public sealed class DiskStoreModelTests
             CheckState();
         }
 
-                public void Merge(int first, int count, bool movesValues, int steps)
+        public void Merge(int first, int count, bool movesValues, int steps)
         {
             MovedBytes += Disk.Merge(first, count, movesValues, steps);
             CheckState();
@@ -233,7 +231,6 @@ public sealed class DiskStoreModelTests
         }
 
         public void CompactPast() => Write(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = _memory.Compacted }));
-
 
         public void Reopen()
         {
@@ -285,7 +282,7 @@ public sealed class DiskStoreModelTests
         {
             using var watch = store.Watches.Open(new(Keys.Interval(key, end)), Math.Max(1, store.Compacted), static () => { });
             List<KeyVersion> changes = [];
-                        while (watch.Read(changes, int.MaxValue, long.MaxValue) is not WatchState.UpToDate and var state)
+            while (watch.Read(changes, int.MaxValue, long.MaxValue) is not WatchState.UpToDate and var state)
                 state.ShouldBe(WatchState.Behind);
 
             return changes.ConvertAll(change => $"{Describe(change)} after {Describe(watch.GetPrevious(change))}");

@@ -139,7 +139,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         _beginsSweep = false;
         var oldest = planner.Unfinished.Where(planner.ReachesOldest).Cast<MergeChoice?>().FirstOrDefault();
         if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
-                if (_sweep is null) return planner.ChooseRoutine();
+        if (_sweep is null) return planner.ChooseRoutine();
         var isShort = node.Disk is { IsNearReserve: true } && !IsUrgent();
         if (_sweep.HasBegun) return isShort ? oldest : planner.ChooseRoutine();
 

@@ -33,13 +33,12 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     private static readonly TimeSpan s_pauseAfterGivingUp = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_maxWaitForTrees = TimeSpan.FromSeconds(30);
 
-
     private readonly HashSet<MemberId> _refusedBy = [];
     private RangeRepair? _repair;
     private (MemberId To, TimeSpan SentAt)? _request;
     private long _number = node.FirstNumber;
     private int _failures;
-        private TimeSpan _retryAt;
+    private TimeSpan _retryAt;
     private TimeSpan? _waitingSince;
 
     private bool _isBusy;
@@ -69,7 +68,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         var damaged = index.Older.Damaged;
         if (damaged is null) _failures = 0;
         IsActive = damaged is not null && !isReceivingSnapshot && context.Now >= _retryAt;
-                if (!IsActive || !index.Older.HasTrees) _waitingSince = null;
+        if (!IsActive || !index.Older.HasTrees) _waitingSince = null;
         if (!IsActive || !merger.IsAtRest) return;
         if (index.Older.HasTrees && damaged is { IsBeyondHealing: false } && WaitForTrees()) return;
 
@@ -176,7 +175,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         });
     }
 
-        /// <summary>A repair needs all layers in files. Returns false if no snapshot has written the trees in time.</summary>
+    /// <summary>A repair needs all layers in files. Returns false if no snapshot has written the trees in time.</summary>
     private bool WaitForTrees()
     {
         // During a replay, a node takes no snapshot unless it is asked to.

@@ -75,7 +75,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     private void WritePiece(SnapshotDraft draft)
     {
         // A snapshot may use half of the reserved disk space, because the log can be trimmed once the snapshot is written.
-                // One that lists index files may use more, because only it lets the files go that merging has replaced.
+        // One that lists index files may use more, because only it lets the files go that merging has replaced.
         var keptBytes = node.Options.Log.ReserveBytes / (node.View.State.View.Index.HasFiles ? 8 : 2);
         if (!disk.LeavesFree(draft.Head.HasReferences ? disk.IndexPieceBytes : UpkeepDisk.PieceBytes, keptBytes))
 

@@ -47,7 +47,6 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
                         || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
 
-
     public bool IsCapturing => _isCapturing;
 
     /// <summary>Whether a snapshot is due, and can begin only between two commands.</summary>
@@ -56,7 +55,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
     public bool IsAlone => _metadata.Membership.Members.Length == 1;
 
-        /// <summary>Only a later snapshot ends that problem, so an idle node must try again too.</summary>
+    /// <summary>Only a later snapshot ends that problem, so an idle node must try again too.</summary>
     private bool HasFailedForRoom => !Covers(_metadata.Index) && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
@@ -71,7 +70,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private bool IsTreeTooLarge =>
         node.Store.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
 
-        /// <summary>Whether large deletes have sealed trees that take much memory, or that keep many layers from being merged.</summary>
+    /// <summary>Whether large deletes have sealed trees that take much memory, or that keep many layers from being merged.</summary>
     private bool HasManyTrees => node.View.State.View.Index.Older is { HasTrees: true } layers
         && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= node.Store.Values!.Options.IndexMemoryBytes);
 

@@ -165,7 +165,7 @@ internal sealed record ValueStoreOptions
     /// <summary>A delete whose tombstones would take this much memory is recorded as a range instead.</summary>
     public long RemovalBytes => Math.Max(1, ReserveBytes > 0 ? Math.Min(IndexMemoryBytes / 8, ReserveBytes / 2) : IndexMemoryBytes / 8);
 
-        /// <summary>The space that index files leave free. It is less than for values, because a merge frees more than it takes.</summary>
+    /// <summary>The space that index files leave free. It is less than for values, because a merge frees more than it takes.</summary>
     public long IndexReserveBytes => ReserveBytes / 2;
 
     /// <summary>Returns the largest size of an index file: a quarter of a value file, and at most a 128th of the disk.</summary>

@@ -16,11 +16,10 @@ internal readonly record struct Backlog(int ExcessLayers, double ExcessTrees, Wr
     /// <summary>Slowed deletes get this part of <c>storage.maintenance-rate</c>, so that upkeep frees more than they add.</summary>
     private const int DeleteDivisor = 16;
 
-        private const long MinDeleteRateBytes = 64 << 10;
+    private const long MinDeleteRateBytes = 64 << 10;
 
     /// <summary>Deletes need this long to use up the last room. Upkeep frees the deleted keys in the meantime.</summary>
     private const int RoomSeconds = 2;
-
 
     private static readonly Backlog s_none = new(0, 0, WritePace.Unlimited);
 
@@ -33,7 +32,7 @@ internal readonly record struct Backlog(int ExcessLayers, double ExcessTrees, Wr
         if (!index.HasFiles || node.Store.Values is not { Options: var options }) return s_none;
         var layers = Math.Max(0, index.Older.All.Length - MergePlanner.GetLayerLimit(index.Older, options));
         var trees = Math.Max(0, ((double)index.WaitingBytes / options.IndexMemoryBytes) - 1);
-                var roomBytes = node.Disk?.DeleteRoomBytes;
+        var roomBytes = node.Disk?.DeleteRoomBytes;
         if (layers == 0 && trees == 0 && roomBytes is null) return s_none;
 
         var backlog = new Backlog(layers, trees, WritePace.Unlimited);

@@ -49,9 +49,8 @@ internal sealed class WriteAdmission : IDuty
     private WritePace _reported = WritePace.Unlimited;
     private (PublishedState? State, Backlog Backlog) _own;
     private TimeSpan? _behindSince;
-        private TimeSpan _lastBehindAt;
+    private TimeSpan _lastBehindAt;
     private long _expiryBytes;
-
 
     public WriteAdmission(DutyContext context)
     {
@@ -68,7 +67,7 @@ internal sealed class WriteAdmission : IDuty
     /// <summary>Whether the leader may expire more leases now.</summary>
     public bool AllowsExpiry => Pace.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
 
-        /// <summary>A larger delete becomes a removal, which takes no room.</summary>
+    /// <summary>A larger delete becomes a removal, which takes no room.</summary>
     private long RemovalBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
 
     private Backlog Own

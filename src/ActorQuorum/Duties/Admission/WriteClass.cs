@@ -29,7 +29,7 @@ internal static class WriteClasses
     /// <summary>A delete of events names a key in a few bytes. Its tombstone takes about this many times as much.</summary>
     private const int TombstoneFactor = 20;
 
-        /// <summary>An index file has the key of a tombstone twice: by key, and by revision.</summary>
+    /// <summary>An index file has the key of a tombstone twice: by key, and by revision.</summary>
     private const int TombstoneCopies = 2;
 
     public static WriteClass Classify(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
@@ -54,8 +54,7 @@ internal static class WriteClasses
     }
 
     public static long EstimateKeys(long count, IKeyReader index) =>
- 
-        
+
         count * TombstoneCopies * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
 
     private static bool IsLock(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)

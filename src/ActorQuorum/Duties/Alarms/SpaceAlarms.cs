@@ -105,7 +105,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
-        /// <summary>Before feature level 9, each member must write the tombstones of a huge delete to an index file.</summary>
+    /// <summary>Before feature level 9, each member must write the tombstones of a huge delete to an index file.</summary>
     private Hold? AdmitDelete(ReadOnlyMemory<byte> command)
     {
         if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;

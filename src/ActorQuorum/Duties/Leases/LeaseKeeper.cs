@@ -26,9 +26,8 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
 
     private readonly LeaseClock _leases = new();
     private readonly LeaseTimeRecorder _recorder = new();
-        private readonly LeaderCommand _times = new(context);
+    private readonly LeaderCommand _times = new(context);
     private readonly Predicate<long> _fillsExpiry = admission.AddToExpiry;
-
 
     /// <summary>The lease of each revoke that this leader has proposed and not applied, by the id of its request.</summary>
     private readonly Dictionary<long, long> _revokes = [];
@@ -41,12 +40,11 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     public void Tick()
     {
         if (!KeepsLeases) return;
-                for (var i = 0; i < ExpiriesPerTick && admission.AllowsExpiry; i++)
+        for (var i = 0; i < ExpiriesPerTick && admission.AllowsExpiry; i++)
         {
             if (_leases.TakeExpired(context.Now, LeasesPerExpiry, _fillsExpiry) is not { IsEmpty: false } expired) continue;
             admission.EndExpiry();
             Expire(expired);
-
         }
 
         if (context.State.View.Level >= FeatureLevel.LeaseTimes && _times.IsReady
@@ -61,7 +59,7 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
         switch (message)
         {
             // Start the timers once all earlier entries are applied, because one of them may erase a recorded time.
-                        case Elected: context.WhenApplied(context.Core.LastIndex, Start); break;
+            case Elected: context.WhenApplied(context.Core.LastIndex, Start); break;
 
             case StateApplied { Leases: { } changes }:
                 _leases.Apply(changes, context.Now);

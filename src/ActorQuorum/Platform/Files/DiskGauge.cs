@@ -69,10 +69,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>Whether the disk is crowded, or the store has three quarters of the cluster's limit.</summary>
     public bool IsShort => IsCrowded || _storeBytes >= ClusterLimitBytes / 4 * 3;
 
-        /// <summary>The space for tombstones, apart from the room of a snapshot and a merge. Null if the disk has plenty.</summary>
+    /// <summary>The space for tombstones, apart from the room of a snapshot and a merge. Null if the disk has plenty.</summary>
     public long? DeleteRoomBytes =>
         UnspentBytes - SnapshotBytes - MergeBytes is { } spare && spare < 2 * reserveBytes ? Math.Max(0, spare - (reserveBytes / 2)) : null;
-
 
     /// <summary>The free space plus the node's own files.</summary>
     public long CapacityBytes => Volatile.Read(ref _capacityBytes);

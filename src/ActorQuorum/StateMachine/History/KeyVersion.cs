@@ -16,12 +16,10 @@ internal sealed class KeyVersion : StoredValue
     [ThreadStatic]
     private static KeyVersion? s_unused;
 
-        private KeyVersion? _older;
+    private KeyVersion? _older;
 
     /// <summary>A field of a struct type would be aligned, and add eight bytes to each version.</summary>
     private int _replacedCode;
-
-
 
     private KeyVersion() => Key = [];
 
@@ -65,12 +63,11 @@ internal sealed class KeyVersion : StoredValue
     public bool IsHead => IsLive || CoversLive;
 
     /// <summary>The version that this one replaced. In an index file, only a key's oldest version knows it.</summary>
-        public Replaced Replaced
+    public Replaced Replaced
     {
         get => new(_replacedCode);
         set => _replacedCode = value.Code;
     }
-
 
     /// <summary>The position in a series of keys in one tree, up to a limit. The index uses it to save searches.</summary>
     public byte SeriesLength { get; set; }

@@ -28,13 +28,13 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int minSpanKeys
     /// <param name="range">A range above those that were added before.</param>
     /// <param name="keys">Its deleted keys, in order.</param>
     /// <param name="expectedKeys">The number of keys in all ranges.</param>
-        /// <param name="isLease">Whether the range has other keys too. Its spans then begin and end near the deleted ones.</param>
+    /// <param name="isLease">Whether the range has other keys too. Its spans then begin and end near the deleted ones.</param>
     public void Add(KeyRange range, IEnumerable<KeyVersion> keys, int expectedKeys, bool isLease)
     {
         var spanKeys = Math.Max(minSpanKeys, expectedKeys / MaxSpans);
         var span = new RemovedSpan(range);
         byte[] previous = [];
-                foreach (var deleted in keys)
+        foreach (var deleted in keys)
         {
             if (isLease && span.Count == 0) span = new(range with { From = Shorten(deleted.Key) });
 
@@ -54,11 +54,10 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int minSpanKeys
             previous = deleted.Key;
         }
 
-                if (span.Count == 0) return;
+        if (span.Count == 0) return;
         var end = previous.Length > KeyFileSummary.MaxBoundBytes ? KeyRange.AfterPrefix(Shorten(previous)) : KeyRange.After(previous);
         Spans.Add(isLease ? span with { Keys = span.Keys with { To = end } } : span);
     }
 
     private static byte[] Shorten(byte[] key) => key[..Math.Min(key.Length, KeyFileSummary.MaxBoundBytes)];
-
 }

@@ -108,9 +108,8 @@ internal sealed class LeaseClock
             }
 
             lease.IsExpiring = true;
-                        expired.Add(lease.Id);
+            expired.Add(lease.Id);
             if (isLast?.Invoke(lease.Id) == true) break;
-
         }
 
         return expired.DrainToImmutable();

@@ -162,7 +162,7 @@ internal sealed class KeyFileWriter : IDisposable
             var last = versions[i].Version;
             StoredBytes history = default;
             for (; i < versions.Length && versions[i].Version.ModRevision == last.ModRevision; i++)
-                                history += _sizes.MeasureHistory(
+                history += _sizes.MeasureHistory(
                     versions[i].Version, i + 1 < versions.Length ? Replaced.Of(versions[i + 1].Version) : replaced);
 
             // The version before the compacted revision is gone, but only a live key can have been deleted.

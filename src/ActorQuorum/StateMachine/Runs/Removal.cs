@@ -138,7 +138,7 @@ internal sealed class Removal : ILayer
     /// <summary>Returns the removal without a range of keys. It reads what remains of the spans that the range divides.</summary>
     public Removal Without(KeyRange keys, RunSet below, KeySizes sizes)
     {
-                var spans = Spans.SelectMany(
+        var spans = Spans.SelectMany(
             span => span.Keys.Overlaps(keys) ? span.Keys.Except(keys).Select(part => Measure(part, below, sizes)) : [span]);
         return new(LastRevision, Lease, [.. spans.Where(span => span.Count > 0)]);
     }
@@ -155,7 +155,6 @@ internal sealed class Removal : ILayer
         Invariant.Check(kept.Count >= 0, $"revision {LastRevision} deletes more keys than it has counted");
         return new(LastRevision, Lease, kept.Count == 0 ? rest[1..] : rest.SetItem(0, kept));
     }
-
 
     /// <summary>Returns the removal with further spans, which must not overlap its own.</summary>
     public Removal With(IEnumerable<RemovedSpan> added)
@@ -196,7 +195,7 @@ internal sealed class Removal : ILayer
         return false;
     }
 
-        private RemovedSpan Measure(KeyRange keys, RunSet below, KeySizes sizes) =>
+    private RemovedSpan Measure(KeyRange keys, RunSet below, KeySizes sizes) =>
         Tombstones(below, keys).Aggregate(new RemovedSpan(keys), (span, tombstone) => span.With(tombstone, sizes));
 
     /// <summary>Returns the first span that does not end before a key.</summary>
