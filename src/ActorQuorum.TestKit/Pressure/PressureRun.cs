@@ -138,7 +138,7 @@ internal sealed class PressureRun
         Cluster.RunUntilValuesAreSound(_settleTime.TotalSeconds);
         if (!_accounts.CheckWhenIdle(_settleTime)) _context.Report("UpkeepEnds", $"the files of an idle store keep changing");
         Cluster.RunUntilConverged(_settleTime.TotalSeconds);
-        var digests = Cluster.Nodes.Select(node => $"{node.Digest} at {node.Revision}").Distinct().ToList();
+        var digests = Cluster.Nodes.Where(node => node.IsRunning).Select(node => $"{node.Digest} at {node.Revision}").Distinct().ToList();
         if (digests.Count > 1) _context.Report("SameState", $"the members have the states {string.Join(", ", digests)}");
     }
 

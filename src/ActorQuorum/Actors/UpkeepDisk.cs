@@ -28,19 +28,6 @@ internal sealed class UpkeepDisk(ActorHost context, Replica node, Func<bool> isN
     /// <summary>A node without a disk creates each snapshot on demand, in memory.</summary>
     public SnapshotFiles Snapshots { get; } = node.Snapshots ?? new(new MemoryFiles(), "snapshots", node.Storage.ClusterId);
 
-    /// <summary>The most that one job writes of a snapshot without values.</summary>
-    public long IndexPieceBytes
-    {
-        get
-        {
-            var state = node.View.State;
-
-            // Index files check for their room themselves.
-            var stateBytes = state.View.Index.Older.IsEmpty ? state.SizeBytes : Snapshots.Newest?.SizeBytes ?? 0;
-            return Math.Min(PieceBytes, stateBytes + (node.Store.Values?.New.SizeBytes ?? 0));
-        }
-    }
-
     /// <summary>Writes, then flushes, then calls <paramref name="then"/> in the actor.</summary>
     public void Run(Action write, Action flush, Action then)
     {

@@ -99,6 +99,9 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>The compacted revision if it has deleted many keys, as the UpkeepActor last saw it. Otherwise zero.</summary>
     public long CompactedLargeDelete { get; set; }
 
+    /// <summary>The compacted revision, if it is a removal whose tombstones have no room on the disk. Otherwise zero.</summary>
+    public long UnmergeableDelete { get; set; }
+
     /// <summary>Whether the index is damaged, and only a whole snapshot can repair it.</summary>
     public bool NeedsWholeIndex { get; set; }
 

@@ -20,7 +20,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     private readonly List<ValueFile> _complete = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
     private RunSet _runs = index.Older;
     private MergeStep? _step;
-    private bool _rewritesAll;
+    private bool? _rewritesAll;
 
     public bool AllowsReferences => true;
 
@@ -28,19 +28,14 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
 
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
-        var unlisted = _runs.All.LastOrDefault(layer => layer is MemoryRun || (layer is Removal && head.Level < FeatureLevel.BoundedSteps));
-        if (unlisted is not null)
+        _rewritesAll ??= MustRewriteAll();
+        if ((_step ??= BeginStep()) is { } step)
         {
-            WriteToFiles(unlisted, budgetBytes);
+            Advance(step, budgetBytes);
             return true;
         }
 
-        var keysByLease = index.Leases.All.Where(lease => lease.KeyCount > 0).ToDictionary(lease => lease.Id, lease => lease.KeyCount);
-        var list = new FileList(head with { HasFileList = true }, _runs, index.Sizes, index.MeasuredAt, keysByLease)
-        {
-            AgreedIndex = agreedIndex,
-        };
-        list.WriteTo((ReferenceWriter)sink);
+        CreateList(_runs).WriteTo((ReferenceWriter)sink);
         return false;
     }
 
@@ -50,7 +45,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         if (store?.Files.HoldCount != _holdCount) return;
 
         // If a merge has ended in the meantime, the state keeps its old files, and they can refer to more value files.
-        if (_rewritesAll) return;
+        if (_rewritesAll == true) return;
 
         foreach (var file in _complete.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
     }
@@ -61,23 +56,52 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         foreach (var pin in _pins) pin?.Dispose();
     }
 
-    private void WriteToFiles(ILayer layer, long budgetBytes)
+    /// <summary>If the trees and the list find no room, what remains of the whole index may be smaller than they are.</summary>
+    private bool MustRewriteAll()
     {
-        _step ??= new(store!, _runs, Choose(layer), index.Horizon);
-        IndexBytes += _step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
-        if (_step.Outputs is not { } outputs) return;
+        if (store is null || _runs.Damaged is not null) return false;
+        var listed = new RunSet(_runs.All.RemoveAll(IsUnlisted));
+        var neededBytes = index.UnwrittenBytes + (listed.Files.IsEmpty ? 0 : MeasureList(listed));
+        var lacksRoom = neededBytes > store.Files.GetFreeBytes() - store.Options.ReserveBytes;
+        return lacksRoom && KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < neededBytes;
+    }
+
+    /// <summary>Returns null if all layers can be listed.</summary>
+    private MergeStep? BeginStep()
+    {
+        // A rewrite may use as much of the reserve as the list that it replaces.
+        if (_rewritesAll == true && _runs == index.Older)
+        {
+            var keptBytes = store!.Options.ListReserveBytes - store.Options.IndexReserveBytes;
+            return new(store, _runs, new(0, _runs.All.Length), index.Horizon) { KeptFreeBytes = keptBytes };
+        }
+
+        var oldest = _runs.All.LastOrDefault(IsUnlisted);
+        return oldest is null ? null : new(store!, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Horizon);
+    }
+
+    private void Advance(MergeStep step, long budgetBytes)
+    {
+        IndexBytes += step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
+        if (step.Outputs is not { } outputs) return;
         _pins.Add(new RunSet(outputs).Pin());
-        _runs = _runs.Replace(_step.Inputs, outputs);
-        changes.Add(_step);
+        _runs = _runs.Replace(step.Inputs, outputs);
+        changes.Add(step);
         _step = null;
     }
 
-    /// <summary>If the tombstones of the trees find no room, what remains of the whole index may be smaller than they are.</summary>
-    private MergeChoice Choose(ILayer layer)
+    private bool IsUnlisted(ILayer layer) => layer is MemoryRun || (layer is Removal && head.Level < FeatureLevel.BoundedSteps);
+
+    private FileList CreateList(RunSet runs)
     {
-        var lacksRoom = index.UnwrittenBytes > store!.Files.GetFreeBytes() - store.Options.ReserveBytes;
-        var isSmaller = KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < index.UnwrittenBytes;
-        _rewritesAll |= lacksRoom && isSmaller && _runs.Damaged is null;
-        return _rewritesAll ? new(0, _runs.All.Length) : new(_runs.All.IndexOf(layer), Count: 1);
+        var keysByLease = index.Leases.All.Where(lease => lease.KeyCount > 0).ToDictionary(lease => lease.Id, lease => lease.KeyCount);
+        return new(head with { HasFileList = true }, runs, index.Sizes, index.MeasuredAt, keysByLease) { AgreedIndex = agreedIndex };
+    }
+
+    private long MeasureList(RunSet runs)
+    {
+        var writer = new ReferenceWriter(new CountingSink());
+        CreateList(runs).WriteTo(writer);
+        return writer.WrittenBytes;
     }
 }

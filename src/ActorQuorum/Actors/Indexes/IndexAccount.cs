@@ -104,7 +104,9 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
         var layers = index.Older;
         var neededBytes = node.View.State.View.Level >= FeatureLevel.BoundedSteps ? layers.StepBytes : layers.UsedBytes;
         var stepBytes = Math.Max(0, neededBytes - Math.Max(0, fileBytes - layers.UsedBytes));
-        gauge.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + merger.CreatePlanner(index).PendingRemovalBytes;
+        var planner = merger.CreatePlanner(index);
+        gauge.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingRemovalBytes;
+        node.View.UnmergeableDelete = planner.KeepsCompactedRemoval ? index.Oldest : 0;
     }
 
     private void RequestSnapshotIfDue(KeyIndexRoot index, List<ValueFile> unused)

@@ -76,8 +76,10 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
 
     private long RoomBytes => node.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
+    /// <summary>The new sweep replaces one that is under way. It takes the finished steps of that one as an input.</summary>
     public void Begin(Sweep sweep)
     {
+        _beginsSweep = false;
         _sweep = sweep;
         _idle = default;
     }
@@ -139,9 +141,11 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         _beginsSweep = false;
         var oldest = planner.Unfinished.Where(planner.ReachesOldest).Cast<MergeChoice?>().FirstOrDefault();
         if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
-        if (_sweep is null) return planner.ChooseRoutine();
-        var isShort = node.Disk is { IsNearReserve: true } && !IsUrgent();
-        if (_sweep.HasBegun) return isShort ? oldest : planner.ChooseRoutine();
+        if (_sweep is null or { HasBegun: true })
+        {
+            var isShort = node.Disk is { IsNearReserve: true } && !IsUrgent();
+            return isShort && oldest is { } freeing && planner.CanContinue(freeing) ? freeing : planner.ChooseRoutine();
+        }
 
         var choice = planner.ChooseSweep(out _beginsSweep);
         if (choice is null) EndSweep(hasSucceeded: false);

@@ -33,6 +33,9 @@ internal sealed class IndexReclaimer(
     private Round? _round;
     private long _sweptCompaction = CompactedRevision.None;
     private long _triedCompaction = CompactedRevision.None;
+
+    /// <summary>What the index had to keep when the current merge into the oldest run was first seen.</summary>
+    private long? _keptBytesAtStart;
     private bool _isBusy;
     private TimeSpan _nextLook;
     private TimeSpan _endedAt;
@@ -40,13 +43,23 @@ internal sealed class IndexReclaimer(
 
     private KeyIndexRoot Index => node.View.State.View.Index;
 
+    private long KeptBytes => Index.Older.UsedBytes - IndexUse.Of(Index).GarbageBytes;
+
+    /// <summary>
+    /// Whether the merge into the oldest run mostly copies garbage, because the deletes are in newer layers. Each new start needs the store
+    /// to halve, so a merge always ends.
+    /// </summary>
+    private bool IsMergeOutdated => _keptBytesAtStart is { } before && 2 * KeptBytes < before;
+
     public void Continue()
     {
         if (_isBusy || context.Now < _nextLook) return;
         _nextLook = context.Now + s_period;
+        _keptBytesAtStart = merger.IsMergingOldest ? _keptBytesAtStart ?? KeptBytes : null;
         if (_round?.Sweep is { } sweep)
         {
             if (sweep.HasSucceeded is not null) End(_round);
+            else if (IsMergeOutdated) BeginIfWorthIt(Index);
         }
         else if (!Index.HasFiles || node.IsIndexDamaged)
         {
@@ -66,8 +79,8 @@ internal sealed class IndexReclaimer(
     {
         if (context.Now < _endedAt + (index.Horizon.Progress > _triedCompaction ? s_minPause : _pause)) return;
 
-        // A new sweep would start at the first key again. That helps only if the current merge cannot go on.
-        if (merger.IsMergingOldest && !merger.LacksRoom) return;
+        // A new sweep would start at the first key again. That helps only if the current merge cannot go on, or is outdated.
+        if (merger.IsMergingOldest && !merger.LacksRoom && !IsMergeOutdated) return;
         var hasGarbage = index.Horizon.Progress > _sweptCompaction && IndexUse.Of(index).GarbageBytes >= GetMinGarbageBytes(index);
         if (!hasGarbage && valueReclaimer.Wanted is null && FindHealed(index).Count == 0) return;
         _triedCompaction = index.Horizon.Progress;
@@ -111,6 +124,7 @@ internal sealed class IndexReclaimer(
 
         round.BytesBefore = index.Older.FileBytes;
         round.Sweep = new(emptied);
+        _keptBytesAtStart = null;
         merger.Begin(round.Sweep);
     }
 

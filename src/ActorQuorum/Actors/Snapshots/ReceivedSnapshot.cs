@@ -119,14 +119,13 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     private void Write(Func<ISnapshotSink, Action, SnapshotReferences?> writeState)
     {
         using var writer = new SnapshotWriter(disk.Snapshots.Files.Open(_path, create: true), Head);
-        var (checkedBytes, flushedBytes) = (writer.FileBytes, 0L);
+        writer.RequireRoom = RequireRoom;
+        var flushedBytes = 0L;
         _references = writeState(writer, () =>
         {
-            if (writer.FileBytes == checkedBytes) return;
-            RequireRoom(SnapshotFormat.BlockBytes);
-            if ((checkedBytes = writer.FileBytes) - flushedBytes < UpkeepDisk.FlushBytes) return;
+            if (writer.FileBytes - flushedBytes < UpkeepDisk.FlushBytes) return;
             writer.Flush();
-            flushedBytes = checkedBytes;
+            flushedBytes = writer.FileBytes;
         });
         writer.Complete();
         writer.Flush();

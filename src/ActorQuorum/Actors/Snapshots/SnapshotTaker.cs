@@ -74,16 +74,12 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
 
     private void WritePiece(SnapshotDraft draft)
     {
-        // A snapshot may use half of the reserved disk space, because the log can be trimmed once the snapshot is written.
-        // One that lists index files may use more, because only it lets the files go that merging has replaced.
-        var keptBytes = node.Options.Log.ReserveBytes / (node.View.State.View.Index.HasFiles ? 8 : 2);
-        if (!disk.LeavesFree(draft.Head.HasReferences ? disk.IndexPieceBytes : UpkeepDisk.PieceBytes, keptBytes))
-
-            throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index));
         if (draft.Writer is null)
         {
             if (draft.Head.HasReferences) node.Store.Values!.New.WriteAll();
+            RequireRoom(draft, 0);
             draft.Writer = disk.Snapshots.Begin(draft.Head);
+            draft.Writer.RequireRoom = bytes => RequireRoom(draft, bytes);
             draft.References = draft.Head.HasReferences ? new(draft.Writer) : null;
         }
 
@@ -97,6 +93,17 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
 
         draft.PieceBytes = draft.Writer.FileBytes + draft.Capture.IndexBytes - before;
         draft.UnflushedBytes += draft.PieceBytes;
+    }
+
+    /// <summary>
+    /// A snapshot may use half of the reserve, because the log can be trimmed once it is written. One that lists index files may use more,
+    /// because only it lets the files go that merging has replaced.
+    /// </summary>
+    private void RequireRoom(SnapshotDraft draft, long bytes)
+    {
+        var listsFiles = node.View.State.View.Index.HasFiles;
+        var keptBytes = listsFiles ? node.Store.Values!.Options.ListReserveBytes : node.Options.Log.ReserveBytes / 2;
+        if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Index));
     }
 
     private void FlushPiece(SnapshotDraft draft)

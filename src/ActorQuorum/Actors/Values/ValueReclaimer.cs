@@ -30,6 +30,10 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// <summary>A 64th of a file: 1 MiB by default. Less garbage is not worth a pass.</summary>
     private long SmallBytes => values.Options.FileBytes / 64;
 
+    /// <summary>The next snapshot can be larger than the newest one.</summary>
+    private long SnapshotBytes =>
+        disk.Snapshots.Newest is { References: not null, SizeBytes: var bytes } ? bytes + Math.Min(bytes, UpkeepDisk.PieceBytes) : 0;
+
     /// <summary>Whether a long read still uses a merged index file, and so the old locations of values.</summary>
     private bool HasOldReaders =>
         values.Files.Indexes.Where(file => file.HasReaders).Except(node.View.State.View.Index.Older.Files.Select(run => run.File)).Any();
@@ -66,7 +70,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
             _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0)
             {
                 IsUrgent = IsShort,
-                SnapshotBytes = disk.Snapshots.Newest is { References: not null } newest ? newest.SizeBytes + disk.IndexPieceBytes : 0,
+                SnapshotBytes = SnapshotBytes,
             };
             if (node.View.State.View.Keys.HasFiles) (Wanted, _pass) = (_pass, null);
         }

@@ -115,17 +115,4 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
     }
 
     private sealed record Expansion(ReferenceReader Reader, SnapshotWriter Writer, FileWindow Window, IStateCapture? Keys);
-
-    private sealed class CountingSink : ISnapshotSink
-    {
-        private long _valueBytes;
-
-        public long WrittenBytes { get; private set; }
-
-        public long TotalBytes => WrittenBytes + _valueBytes;
-
-        public void Write(ReadOnlySpan<byte> bytes) => WrittenBytes += bytes.Length;
-
-        public void WriteValue(StoredValue value) => _valueBytes += value.ValueLength;
-    }
 }

@@ -34,6 +34,9 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
 
     public long FileBytes => _file.Length;
 
+    /// <summary>Called with the size of each block before it is written. It throws if the disk must keep that room.</summary>
+    public Action<long>? RequireRoom { get; set; }
+
     /// <summary>The SHA-256 hash of the file, available after <see cref="Complete"/>.</summary>
     public byte[] Hash { get; private set; } = [];
 
@@ -90,6 +93,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     private void AppendBlock()
     {
         Span<byte> block = _block.AsSpan(0, SnapshotFormat.BlockHeaderBytes + _filled);
+        RequireRoom?.Invoke(block.Length);
         BinaryPrimitives.WriteInt32LittleEndian(block, _filled);
         _crc = ComputeCrc(block);
         BinaryPrimitives.WriteUInt32LittleEndian(block[sizeof(int)..], _crc);

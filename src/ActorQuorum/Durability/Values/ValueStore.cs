@@ -168,6 +168,9 @@ internal sealed record ValueStoreOptions
     /// <summary>The space that index files leave free. It is less than for values, because a merge frees more than it takes.</summary>
     public long IndexReserveBytes => ReserveBytes / 2;
 
+    /// <summary>The space that a snapshot leaves free if it lists index files.</summary>
+    public long ListReserveBytes => ReserveBytes / 4;
+
     /// <summary>Returns the largest size of an index file: a quarter of a value file, and at most a 128th of the disk.</summary>
     public long GetIndexFileBytes(long capacityBytes) =>
         Math.Max(8L * BlockBytes, Math.Min(Math.Min(FileBytes / 4, 64L << 20), capacityBytes / 128));

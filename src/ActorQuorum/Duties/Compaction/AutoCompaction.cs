@@ -40,13 +40,14 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     }
 
     /// <summary>
-    /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. If puts are refused, they must
-    /// go. No client could make that happen, because it cannot compact beyond the newest revision.
+    /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. They must go if puts are
+    /// refused, or if their tombstones have no room. A client cannot make that happen, because it cannot compact beyond the newest revision.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
         var isShort = view.Alarms.HasNoSpace || context.Node.Disk is { IsAtLimit: true };
-        if (!isShort || view.Compacted <= 0 || view.Compacted != context.Node.View.CompactedLargeDelete || !_command.IsReady) return;
+        var revision = isShort ? context.Node.View.CompactedLargeDelete : context.Node.View.UnmergeableDelete;
+        if (view.Compacted <= 0 || view.Compacted != revision || !_command.IsReady) return;
         _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
 

@@ -45,18 +45,24 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>The space that those merges will take for tombstones.</summary>
     public long PendingRemovalBytes => Unfinished.Sum(GetRemovalBytes);
 
+    /// <summary>Whether the removal of the compacted revision stays as it is, because its tombstones have no room.</summary>
+    public bool KeepsCompactedRemoval => Enumerable.Range(0, _layers.All.Length)
+        .Any(at => _layers.All[at] is Removal removal && removal.LastRevision == index.Oldest && !HasSpare(new(at, 1)));
+
     /// <summary>Returns the number of layers above which merging counts as behind.</summary>
     public static int GetLayerLimit(RunSet layers, ValueStoreOptions options) =>
         layers.CursorBytes > GetCursorLimit(options) ? MaxLayersOfLongKeys : MaxLayers;
 
     public bool ReachesOldest(MergeChoice choice) => choice.End == _layers.All.Length;
 
-    /// <summary>Returns the next step of routine merging, or null. The smallest merge goes first, so that few layers pile up.</summary>
+    public bool CanContinue(MergeChoice unfinished) => GetLayers(unfinished).All(IsReadable);
+
+    /// <summary>Returns the next step of routine merging, or null. The merge that removes a layer at the least cost goes first.</summary>
     public MergeChoice? ChooseRoutine()
     {
-        var candidates = Unfinished.Where(choice => GetLayers(choice).All(IsReadable)).ToList();
+        var candidates = Unfinished.Where(CanContinue).ToList();
         if (Unfinished.Count() < MaxUnfinished && (ChooseSimilar() ?? ChooseSmallestPair()) is { } added) candidates.Add(added);
-        return candidates.Count > 0 ? candidates.MinBy(choice => GetLayers(choice).Sum(GetSize)) : ChooseOutdated();
+        return candidates.Count > 0 ? candidates.MinBy(GetCostPerLayer) : ChooseOutdated();
     }
 
     /// <summary>
@@ -99,6 +105,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 
     private IEnumerable<ILayer> GetLayers(MergeChoice choice) => _layers.All.Skip(choice.First).Take(choice.Count);
 
+    private long GetCostPerLayer(MergeChoice choice) => GetLayers(choice).Sum(GetSize) / (choice.Count - 1);
+
     private MergeChoice? ChooseSimilar()
     {
         var smallBytes = Math.Max(1, store.Options.IndexMemoryBytes / SmallDivisor);
@@ -122,7 +130,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>The limits of a step can rule out all merges of similar runs. Two layers always fit.</summary>
     private MergeChoice? ChooseSmallestPair()
     {
-        if (_layers.All.Length < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;
+        var remainingLayers = _layers.All.Length - Unfinished.Sum(choice => choice.Count - 1);
+        if (remainingLayers < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;
         var pairs = Enumerable.Range(0, _layers.All.Length).Select(first => new MergeChoice(first, 2)).Where(CanBegin).ToList();
         return pairs.Count > 0 ? pairs.MinBy(pair => GetLayers(pair).Sum(GetSize)) : null;
     }

@@ -36,7 +36,7 @@ internal sealed class RunWriter(ValueStore store, Horizon horizon, RunSet below)
     /// <summary>The largest size of a file. A single version can exceed it.</summary>
     public long FileBytes { get; init; } = store.IndexFileBytes;
 
-    /// <summary>The space to leave on the disk, besides the reserve.</summary>
+    /// <summary>The space to leave on the disk, besides the reserve. If negative, it may use that much of the reserve.</summary>
     public long KeptFreeBytes { get; init; }
 
     /// <summary>Returns where the value of a version is from now on. Null puts the value into its row.</summary>

@@ -1,0 +1,17 @@
+using ActorQuorum.Durability.Values;
+
+namespace ActorQuorum.Durability.Snapshots;
+
+/// <summary>Measures a state without storing it.</summary>
+internal sealed class CountingSink : ISnapshotSink
+{
+    private long _valueBytes;
+
+    public long WrittenBytes { get; private set; }
+
+    public long TotalBytes => WrittenBytes + _valueBytes;
+
+    public void Write(ReadOnlySpan<byte> bytes) => WrittenBytes += bytes.Length;
+
+    public void WriteValue(StoredValue value) => _valueBytes += value.ValueLength;
+}
