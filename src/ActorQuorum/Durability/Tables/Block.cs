@@ -90,6 +90,8 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
     private readonly ReadOnlySpan<byte> _bytes = bytes;
     private int _at;
 
+    public readonly int Position => _at;
+
     public long Number()
     {
         var number = 0L;
