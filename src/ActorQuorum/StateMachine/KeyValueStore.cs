@@ -367,12 +367,12 @@ internal sealed partial class KeyValueStore
         // Watches often lag by a few revisions. Keep the versions that they still need, unless space is short.
         var hasFiles = _index.Sizes.DiskBytes > 0;
         var oldest = IsNearQuota ? _compacted.Value : Math.Min(_compacted.Value, Watches.GetOldestNeeded(_revision, isExact: hasFiles));
-        var dropped = _index.Drop(oldest, limit);
+        var dropped = _index.Compactor.Drop(oldest, limit);
 
         // Also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise, compacting right after a
         // large delete would free no space, and puts could be refused until the next compaction.
-        if (dropped < limit && (hasFiles || IsNearQuota)) dropped += _index.DropBeforeOldest(limit - dropped);
-        dropped += _index.DropJournals(limit - dropped);
+        if (dropped < limit && (hasFiles || IsNearQuota)) dropped += _index.Compactor.DropBeforeOldest(limit - dropped);
+        dropped += _index.Compactor.DropJournals(limit - dropped);
         _hasVersionsToDrop = dropped == limit || oldest < _compacted.Value;
 
         // Discard the cached view, so that the removed versions can be garbage-collected.

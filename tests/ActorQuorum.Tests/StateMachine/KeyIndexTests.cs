@@ -144,7 +144,8 @@ public sealed class KeyIndexTests
                 index.Delete(Number(i * 6007 % 5000), revision: (round * 10_000) + 5000 + i + 2);
             }
 
-            index.Drop(compacted: (round + 1) * 10_000L + 2, int.MaxValue).ShouldBe(10_000, "every put and every delete was visited");
+            index.Compactor.Drop(compacted: (round + 1) * 10_000L + 2, int.MaxValue)
+                .ShouldBe(10_000, "every put and every delete was visited");
             index.Current.Node.ShouldBeOfType<IndexLeaf>().Count.ShouldBe(0);
         }
     }
@@ -166,7 +167,7 @@ public sealed class KeyIndexTests
             }
         }
 
-        index.Drop(compacted: 30_001, int.MaxValue);
+        index.Compactor.Drop(compacted: 30_001, int.MaxValue);
         var keys = Scan(index.Freeze(), [0], [0]);
         keys.ShouldBe(Enumerable.Range(0, 400).Select(i => Number(i * 50)));
         Leaves(index.Current.Node).Count().ShouldBeLessThanOrEqualTo(400 / (IndexNode.Capacity / 8));
@@ -205,7 +206,7 @@ public sealed class KeyIndexTests
                 model.Remove(key);
             }
 
-            index.Drop(revision + 1, int.MaxValue);
+            index.Compactor.Drop(revision + 1, int.MaxValue);
             Scan(index.Freeze(), [0], [0]).ShouldBe(model.Keys);
             model.Keys.Count(key => index.Current.TryFind(key, out IndexSlot _)).ShouldBe(model.Count);
         }
@@ -222,9 +223,9 @@ public sealed class KeyIndexTests
             index.Put([1], default, revision: i + 2);
         }
 
-        index.Drop(compacted: 4002, limit: 3000).ShouldBe(3000);
-        index.Drop(compacted: 4002, limit: 3000).ShouldBe(1000, "watches may still need the put of 4002");
-        index.Drop(compacted: 4002, limit: 3000).ShouldBe(0);
+        index.Compactor.Drop(compacted: 4002, limit: 3000).ShouldBe(3000);
+        index.Compactor.Drop(compacted: 4002, limit: 3000).ShouldBe(1000, "watches may still need the put of 4002");
+        index.Compactor.Drop(compacted: 4002, limit: 3000).ShouldBe(0);
     }
 
     private static void Replay((Operation Kind, byte[] Key)[] script)
@@ -247,7 +248,7 @@ public sealed class KeyIndexTests
                     index.Delete(key, revision);
                     break;
                 case Operation.Drop:
-                    index.Drop(revision, int.MaxValue);
+                    index.Compactor.Drop(revision, int.MaxValue);
                     index.Current.All().Select(slot => slot.Key).ShouldBe(model.Keys, "no trace of a deleted key is left");
                     index.Current.All().ShouldAllBe(slot => slot.Newest.Older == null);
                     break;

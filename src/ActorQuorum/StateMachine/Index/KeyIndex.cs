@@ -14,12 +14,6 @@ namespace ActorQuorum.StateMachine.Index;
 /// </summary>
 internal sealed class KeyIndex : IKeyIndex
 {
-    /// <summary>Fewer tombstones than this are cheaper than a removal, however many a transaction has written before.</summary>
-    private const int MinRemovalBytes = 4 << 10;
-
-    /// <summary>A span of a removal has at least one key for this many bytes of a block.</summary>
-    private const int BlockBytesPerSpanKey = 8;
-
     private readonly DeferredTrees _deferred = new();
     private IndexNode _root = new IndexLeaf(edition: 0);
     private long _edition;
@@ -30,10 +24,6 @@ internal sealed class KeyIndex : IKeyIndex
     private KeyIndexRoot _parent;
     private ValueStoreOptions? _removals;
     private bool _hasSealed;
-
-    /// <summary>How far <see cref="DropBeforeOldest"/> has read the versions of revision <see cref="_oldest"/>.</summary>
-    private KeyHistory.Reader _oldestReader;
-    private long _oldest = long.MinValue;
 
     public KeyIndex()
     {
@@ -90,6 +80,8 @@ internal sealed class KeyIndex : IKeyIndex
     public LeaseTable Leases { get; set; } = LeaseTable.Empty;
 
     public int Live => _live;
+
+    public TreeCompactor Compactor => field ??= new(this);
 
     /// <inheritdoc cref="DeferredTrees.BuiltBytes"/>
     public long DeferredBytes => _deferred.BuiltBytes;
@@ -203,54 +195,6 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Like <see cref="TryRemove(KeyInterval, long)"/>, for the keys of a lease.</summary>
     public bool TryRemove(Lease lease, long revision) => TryRemove(KeyRange.All, lease, revision);
 
-    /// <summary>
-    /// Removes the versions that are no longer visible at revision <paramref name="compacted"/> or later, and the keys that were deleted
-    /// before that revision. Checks at most <paramref name="limit"/> versions.
-    /// </summary>
-    /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
-    public long Drop(long compacted, long limit)
-    {
-        History.CompactTo(compacted);
-        var dropped = 0L;
-        while (dropped < limit && History.TakeCompacted() is { } version)
-        {
-            Sizes = Sizes.WithoutOlderThan(version);
-            version.DropOlder();
-            if (!version.IsLive && KeyRemoval.TryRemove(ref _root, version, _edition))
-            {
-                Sizes = Sizes.Without(version);
-            }
-
-            dropped++;
-        }
-
-        return dropped;
-    }
-
-    /// <summary>
-    /// Removes the versions that were superseded exactly at the oldest readable revision. <see cref="Drop"/> leaves those versions in
-    /// place, and must have finished before this method is called. Checks at most <paramref name="limit"/> versions.
-    /// </summary>
-    /// <returns>The number of checked versions. If it is below the limit, nothing is left to remove.</returns>
-    public long DropBeforeOldest(long limit)
-    {
-        if (_oldest != History.Oldest)
-        {
-            _oldest = History.Oldest;
-            _oldestReader = History.ReadFrom(_oldest);
-        }
-
-        var dropped = 0L;
-        while (dropped < limit && _oldestReader.MoveNext() && _oldestReader.Current.ModRevision == _oldest)
-        {
-            Sizes = Sizes.WithoutOlderThan(_oldestReader.Current);
-            _oldestReader.Current.DropOlder();
-            dropped++;
-        }
-
-        return dropped;
-    }
-
     public void CompactJournals(long revision)
     {
         // Snapshots of earlier feature levels do not name their last delete.
@@ -258,20 +202,10 @@ internal sealed class KeyIndex : IKeyIndex
         MeasuredAt = Math.Min(MeasuredAt, History.Oldest - 1);
     }
 
-    /// <summary>Like <see cref="Drop"/> and <see cref="DropBeforeOldest"/>, for the compacted revision of the journals.</summary>
-    public long DropJournals(long limit)
+    /// <summary>Takes a key out of the tree if this tombstone is its only version.</summary>
+    public void RemoveDeleted(KeyVersion tombstone)
     {
-        var dropped = 0L;
-        for (; dropped < limit && History.TryTakeJournal(Journals.Compacted, out var version); dropped++)
-        {
-            if (version is null) continue;
-            Sizes = Sizes.WithoutOlderThan(version);
-            version.DropOlder();
-            if (!version.IsLive && version.ModRevision < Journals.Compacted && KeyRemoval.TryRemove(ref _root, version, _edition))
-                Sizes = Sizes.Without(version);
-        }
-
-        return dropped;
+        if (KeyRemoval.TryRemove(ref _root, tombstone, _edition)) Sizes = Sizes.Without(tombstone);
     }
 
     /// <summary>Turns the tree into an older run, and starts an empty one. No revision may be in progress.</summary>
@@ -321,7 +255,8 @@ internal sealed class KeyIndex : IKeyIndex
     private bool TryRemove(KeyRange keys, Lease? lease, long revision)
     {
         var leaseId = lease?.Id ?? 0;
-        if (_removals is null || !IsWorthRemoval(Current.Runs.ListLive(keys, leaseId), _removals.RemovalBytes)) return false;
+        var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
+        if (_removals is null || !RemovalScan.IsWorthIt(Current.Runs.ListLive(keys, leaseId), addedBytes, _removals)) return false;
         var expectedKeys = lease?.KeyCount ?? Count(new(keys.From, keys.To ?? [0]));
 
         // The deletes of one transaction share a removal, unless the transaction has changed one of their keys in between.
@@ -329,7 +264,7 @@ internal sealed class KeyIndex : IKeyIndex
             ? top
             : null;
         if (earlier is null) SealRevision();
-        var scan = new RemovalScan(revision, Sizes, _removals.BlockBytes / BlockBytesPerSpanKey);
+        var scan = new RemovalScan(revision, Sizes, _removals.BlockBytes);
         foreach (var range in earlier?.FindGaps(keys) ?? [keys])
             scan.Add(range, Older.ListLive(range, leaseId), expectedKeys, isLease: lease is not null);
         Invariant.Check(scan.Count == expectedKeys, $"a delete has found {scan.Count} keys, but the index counts {expectedKeys}");
@@ -344,22 +279,8 @@ internal sealed class KeyIndex : IKeyIndex
         return true;
     }
 
-    /// <summary>The fork's earlier changes count too, so that many deletes together cannot fill the memory.</summary>
-    private bool IsWorthRemoval(IEnumerable<KeyVersion> keys, long removalBytes)
-    {
-        var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
-        var missingBytes = Math.Max(Math.Min(removalBytes, MinRemovalBytes), removalBytes - addedBytes);
-        foreach (var key in keys)
-        {
-            missingBytes -= KeySizes.MeasureTombstone(key.Key);
-            if (missingBytes <= 0) return true;
-        }
-
-        return false;
-    }
-
     private bool HasInTree(KeyRange keys) =>
-                _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
+        _root.List(keys.From, onlyHeads: false).FirstOrDefault() is { } first && !keys.EndsBefore(first.Key);
 
     /// <summary>Seals a fork's tree together with its revision in progress. The first such tree has the history of the origin.</summary>
     private void SealRevision()

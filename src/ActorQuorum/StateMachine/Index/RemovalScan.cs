@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Runs;
 
@@ -7,11 +8,17 @@ namespace ActorQuorum.StateMachine.Index;
 /// <summary>Reads the keys of a large delete once, to find the spans of its <see cref="Removal"/> and its effect on the counts.</summary>
 /// <param name="revision">The revision of the delete.</param>
 /// <param name="sizes">The sizes of the index before it.</param>
-/// <param name="minSpanKeys">No span ends before it has this many keys, unless its range ends.</param>
-internal sealed class RemovalScan(long revision, KeySizes sizes, int minSpanKeys)
+/// <param name="blockBytes">The size of a block of an index file.</param>
+internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
 {
     /// <summary>Each snapshot lists the spans, so their number and their bounds are limited.</summary>
     private const int MaxSpans = 1024;
+
+    /// <summary>A span has at least one key for this many bytes of a block, unless its range ends.</summary>
+    private const int BlockBytesPerSpanKey = 8;
+
+    /// <summary>Fewer tombstones than this are cheaper than a removal, however many a transaction has written before.</summary>
+    private const int MinRemovalBytes = 4 << 10;
 
     public List<RemovedSpan> Spans { get; } = [];
 
@@ -25,13 +32,29 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int minSpanKeys
 
     public bool HasJournalKeys { get; private set; }
 
+    /// <summary>Whether a delete is large enough for a removal.</summary>
+    /// <param name="keys">The keys that it deletes.</param>
+    /// <param name="addedBytes">The earlier changes of its command. They count too, so that many deletes cannot fill the memory.</param>
+    /// <param name="options">The limit.</param>
+    public static bool IsWorthIt(IEnumerable<KeyVersion> keys, long addedBytes, ValueStoreOptions options)
+    {
+        var missingBytes = Math.Max(Math.Min(options.RemovalBytes, MinRemovalBytes), options.RemovalBytes - addedBytes);
+        foreach (var key in keys)
+        {
+            missingBytes -= KeySizes.MeasureTombstone(key.Key);
+            if (missingBytes <= 0) return true;
+        }
+
+        return false;
+    }
+
     /// <param name="range">A range above those that were added before.</param>
     /// <param name="keys">Its deleted keys, in order.</param>
     /// <param name="expectedKeys">The number of keys in all ranges.</param>
     /// <param name="isLease">Whether the range has other keys too. Its spans then begin and end near the deleted ones.</param>
     public void Add(KeyRange range, IEnumerable<KeyVersion> keys, int expectedKeys, bool isLease)
     {
-        var spanKeys = Math.Max(minSpanKeys, expectedKeys / MaxSpans);
+        var spanKeys = Math.Max(blockBytes / BlockBytesPerSpanKey, expectedKeys / MaxSpans);
         var span = new RemovedSpan(range);
         byte[] previous = [];
         foreach (var deleted in keys)
