@@ -44,7 +44,7 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
             if (context.Now >= deadline) return false;
             _cluster.RunFor(s_samplePeriod);
             var current = ListFiles();
-            var hasChanged = !current.SequenceEqual(files) || _cluster.Nodes.Any(node => !node.IsRunning || faults.IsShared(node));
+            var hasChanged = !current.SequenceEqual(files) || _cluster.Nodes.Any(IsUnsettled);
             if (hasChanged) changedAt = context.Now;
             files = current;
             foreach (var node in _cluster.Nodes)
@@ -55,6 +55,10 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
         context.Count(PressureEvent.AccountCheck);
         return true;
     }
+
+    /// <summary>Deleted events do not count during the few seconds until their compaction.</summary>
+    private bool IsUnsettled(SimulatedNode node) =>
+        !node.IsRunning || faults.IsShared(node) || node.View.Index.Journals.LastChange > node.View.Index.Journals.Compacted;
 
     private List<(string Path, int Length)> ListFiles() =>
         [.. _cluster.Nodes.SelectMany(node => node.Disk.FilesUnder(node.ValueDirectory))];

@@ -60,8 +60,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
     private bool MustRewriteAll()
     {
         if (store is null || _runs.Damaged is not null) return false;
-        var listed = new RunSet(_runs.All.RemoveAll(IsUnlisted));
-        var neededBytes = index.UnwrittenBytes + (listed.Files.IsEmpty ? 0 : MeasureList(listed));
+        var neededBytes = index.UnwrittenBytes + MeasureListSoFar();
         var lacksRoom = neededBytes > store.Files.GetFreeBytes() - store.Options.ReserveBytes;
         return lacksRoom && KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < neededBytes;
     }
@@ -77,7 +76,11 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         }
 
         var oldest = _runs.All.LastOrDefault(IsUnlisted);
-        return oldest is null ? null : new(store!, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Horizon);
+        if (oldest is null) return null;
+
+        // New files without a list would only take the room that a rewrite needs.
+        var listBytes = Math.Max(0, MeasureListSoFar() + store!.Options.ListReserveBytes - store.Options.IndexReserveBytes);
+        return new(store, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Horizon) { KeptFreeBytes = listBytes };
     }
 
     private void Advance(MergeStep step, long budgetBytes)
@@ -98,8 +101,10 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         return new(head with { HasFileList = true }, runs, index.Sizes, index.MeasuredAt, keysByLease) { AgreedIndex = agreedIndex };
     }
 
-    private long MeasureList(RunSet runs)
+    private long MeasureListSoFar()
     {
+        var runs = new RunSet(_runs.All.RemoveAll(IsUnlisted));
+        if (runs.Files.IsEmpty) return 0;
         var writer = new ReferenceWriter(new CountingSink());
         CreateList(runs).WriteTo(writer);
         return writer.WrittenBytes;

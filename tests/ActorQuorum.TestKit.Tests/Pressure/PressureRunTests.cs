@@ -22,6 +22,15 @@ public sealed class PressureRunTests
     public void Overwritten_long_keys_count_as_much_as_their_files_take() => Run(52, LoadKind.Overwrite);
 
     [Fact]
+    public void Values_leave_the_disk_although_the_tombstones_of_their_keys_have_no_room() => Run(6083, LoadKind.LargeLease);
+
+    [Fact]
+    public void A_member_without_room_for_its_next_snapshot_frees_its_garbage() => Run(6181, LoadKind.LargeLease, Hardship.SharedDisk);
+
+    [Fact]
+    public void A_snapshot_that_is_larger_than_the_last_one_does_not_fill_the_disk() => Run(6250, LoadKind.Overwrite);
+
+    [Fact]
     public void The_same_seed_gives_the_same_run() =>
         Run(4, LoadKind.Churn, Hardship.Crashes).Cluster.TraceHash.ShouldBe(Run(4, LoadKind.Churn).Cluster.TraceHash);
 

@@ -34,7 +34,6 @@ public sealed class BoundedStepTests
         {
             // A snapshot does not replace one of the same entry.
             _rig.Apply(LeaseRequests.Revoke(Lease + 1));
-
             _rig.Flush();
             _rig.ContinueMerges(steps: 1);
         }
@@ -123,6 +122,42 @@ public sealed class BoundedStepTests
 
         _rig.Digest.ShouldBe(digest);
         _rig.FileBytes.ShouldBeLessThan(5000);
+    }
+
+    [Fact]
+    public void A_snapshot_without_room_for_its_list_writes_the_remaining_keys()
+    {
+        Fill(8000);
+        _rig.Apply(DeleteRange("key", "kez"));
+        _rig.Put("last", "v");
+        _rig.Flush();
+        _rig.Compact();
+        _rig.Measure();
+        var digest = _rig.Digest;
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + (_rig.Snapshots.Newest!.SizeBytes / 2);
+
+        _rig.Flush();
+        _rig.Restart();
+
+        _rig.Digest.ShouldBe(digest);
+        _rig.FileBytes.ShouldBeLessThan(5000);
+    }
+
+    [Fact]
+    public void Small_merges_do_not_starve_one_that_removes_many_layers()
+    {
+        for (var run = 0; run < MergePlanner.MaxLayers; run++) WriteRun(run, every: MergePlanner.MaxLayers);
+        _rig.Merge(steps: 1);
+        WriteRun(0, every: 4);
+        WriteRun(0, every: 4000);
+
+        _rig.Plan().ChooseRoutine().ShouldBe(_rig.Plan().Unfinished.Single());
+
+        void WriteRun(int first, int every)
+        {
+            for (var i = first; i < 4000; i += every) _rig.Put(Key(i), "v");
+            _rig.Flush();
+        }
     }
 
     [Fact]

@@ -1,9 +1,11 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.StateMachine.Transactions;
 
 namespace ActorQuorum.Tests.IndexFiles;
 
@@ -88,6 +90,36 @@ public sealed class IndexUpkeepTests
         _cluster.RunFor(TimeSpan.FromSeconds(15));
 
         _cluster.Nodes.ShouldAllBe(node => GetFileBytes(node) < before / 6 && node.Content.Count == 30);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_without_room_to_free_its_garbage_gets_a_snapshot_instead(bool isLeader)
+    {
+        const int ReserveBytes = 16_000;
+        Start(log => log with { ReserveBytes = ReserveBytes });
+        Fill(1000, 1000);
+        _cluster.RunFor(TimeSpan.FromSeconds(8));
+        var node = isLeader ? _leader : _follower;
+        var before = GetFileBytes(node);
+        var command = Command.Encode(CommandKind.DeleteRange, Txns.Delete("k1", "k2").RequestDeleteRange);
+        var delete = _cluster.Send(_leader, RequestKind.Command, Consistency.Linearizable, command);
+        _cluster.RunUntil(() => delete.IsEnded, "most keys are deleted");
+        Fill(300, 1);
+        _cluster.Compact(_leader, _leader.Revision);
+        _cluster.FillDisk(node, ReserveBytes / 5);
+
+        _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null, "its upkeep is blocked", 30);
+        for (var second = 0; second < 90 && GetFileBytes(node) > before / 2; second++)
+        {
+            _cluster.Put(_leader, "later", "v");
+            _cluster.RunFor(TimeSpan.FromSeconds(1));
+        }
+
+        GetFileBytes(node).ShouldBeLessThan(before / 2);
+        _cluster.RunUntilConverged(30);
+        _cluster.Nodes.Select(member => member.Digest).Distinct().ShouldHaveSingleItem();
     }
 
     [Fact]

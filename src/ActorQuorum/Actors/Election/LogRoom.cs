@@ -19,6 +19,8 @@ internal sealed class LogRoom(Replica node)
 
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(15);
 
+    private readonly GarbageEscape _escape = new(node);
+
     /// <summary>The bytes accepted in this turn. They have not reached the disk's account yet.</summary>
     private long _acceptedBytes;
     private long _droppedIndex;
@@ -27,6 +29,7 @@ internal sealed class LogRoom(Replica node)
     public bool Accepts(AppendEntries append, long lastIndex, TimeSpan now)
     {
         if (node.Disk is not { } disk || append.Entries is not [.., var last]) return true;
+        if (last.Index > lastIndex && _escape.Drops(append, lastIndex, now)) return false;
         var sizeBytes = 0L;
         foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
 

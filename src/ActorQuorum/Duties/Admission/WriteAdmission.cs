@@ -71,7 +71,6 @@ internal sealed class WriteAdmission : IDuty
     private long RemovalBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
 
     private Backlog Own
-
     {
         get
         {
@@ -136,11 +135,12 @@ internal sealed class WriteAdmission : IDuty
         _expiryBytes = 0;
     }
 
-    private Hold? AdmitDelete(Request request, long costBytes, long bytesPerSecond)
+    private Hold? AdmitDelete(Request request, DeleteCost cost, long bytesPerSecond)
     {
-        var isRemoval = costBytes >= RemovalBytes && _context.State.View.Level >= FeatureLevel.BoundedSteps;
+        var isLarge = !cost.IsOneKey && cost.Bytes >= RemovalBytes;
+        var isRemoval = isLarge && _context.State.View.Level >= FeatureLevel.BoundedSteps;
         if (bytesPerSecond == 0 && !isRemoval) return s_stuck;
-        return Enter(_deletes, request, Math.Min(costBytes, RemovalBytes), Math.Max(1, bytesPerSecond));
+        return Enter(_deletes, request, isLarge ? RemovalBytes : cost.Bytes, Math.Max(1, bytesPerSecond));
     }
 
     private Hold? Enter(PaceLane lane, Request request, long costBytes, long bytesPerSecond)

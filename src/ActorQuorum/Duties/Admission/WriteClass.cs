@@ -20,6 +20,10 @@ internal enum WriteClass
     Delete,
 }
 
+/// <param name="Bytes">About the size of a command's tombstones.</param>
+/// <param name="IsOneKey">Whether it deletes a single key. That never becomes a removal, however long the key is.</param>
+internal readonly record struct DeleteCost(long Bytes, bool IsOneKey = false);
+
 /// <summary>Sorts commands into the classes that the leader paces separately, and estimates what a delete adds to the index.</summary>
 internal static class WriteClasses
 {
@@ -41,20 +45,19 @@ internal static class WriteClasses
         return deletes ? WriteClass.Delete : WriteClass.Free;
     }
 
-    /// <summary>Returns about the size of a command's tombstones. Instead of reading a file, it assumes a large range.</summary>
-    public static long EstimateDelete(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
+    /// <summary>Instead of reading a file, it assumes a large range.</summary>
+    public static DeleteCost EstimateDelete(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
         if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var fields) is null)
-            return EstimateKeys(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index);
+            return new(EstimateKeys(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index));
         if (kind != CommandKind.DeleteRange || DeleteRangeFields.Read(request, out var delete) is not null)
-            return (long)TombstoneFactor * request.Length;
-        if (delete.Interval.IsSingle) return KeySizes.MeasureTombstone([]) + ((TombstoneCopies + 1) * request.Length);
+            return new((long)TombstoneFactor * request.Length);
+        if (delete.Interval.IsSingle) return new(KeySizes.MeasureTombstone([]) + ((TombstoneCopies + 1) * request.Length), IsOneKey: true);
         var count = DiskReads.TryWithout(delete.Interval, keys => Tuple.Create(index.Count(keys)));
-        return EstimateKeys(count?.Item1 ?? index.Live, index);
+        return new(EstimateKeys(count?.Item1 ?? index.Live, index));
     }
 
     public static long EstimateKeys(long count, IKeyReader index) =>
-
         count * TombstoneCopies * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
 
     private static bool IsLock(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)

@@ -43,6 +43,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     private PersistenceQuota Journals => field ??= new(context, _limits);
 
+    private BlockedMembers Blocked => field ??= new(context, _alarm);
+
     private bool IsQuotaReached => ReachedQuota is not null;
 
     private Shortage? ReachedQuota =>
@@ -66,6 +68,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         var isQuotaReached = IsQuotaReached && !IsFreeingMemory;
         Report(isQuotaReached && _wasQuotaReached);
         _wasQuotaReached = isQuotaReached;
+        if (context.IsLeading && _shortages.Count > 0 && context.Now - _leaderSince > s_reportLifetime)
+            Blocked.Help([.. _shortages.Keys.Where(member => _shortages[member].Kind == Shortage.Disk)]);
     }
 
     public void Handle(object message)
@@ -92,6 +96,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Keys.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
+        Blocked.OnWriteRefused();
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "

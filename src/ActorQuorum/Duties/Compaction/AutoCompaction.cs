@@ -41,7 +41,7 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
 
     /// <summary>
     /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. They must go if puts are
-    /// refused, or if their tombstones have no room. A client cannot make that happen, because it cannot compact beyond the newest revision.
+    /// refused, or if their tombstones have no room. No client could do that, because it cannot compact beyond the newest revision.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
@@ -51,13 +51,14 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
         _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
 
-    /// <summary>Watches get some time to read a change. Later changes wait for the next compaction.</summary>
+    /// <summary>Watches get some time to read a change, unless space is short. Later changes wait for the next compaction.</summary>
     private void CompactJournals(JournalHistory journals, int keys)
     {
         if (_journalChange.Revision > journals.Compacted)
         {
             var isOld = context.Now - _journalChange.SeenAt >= context.Node.Options.Compaction.JournalAge;
-            if (!(isOld || keys - _journalChange.Keys >= MaxNewerKeys) || !_command.IsReady) return;
+            var isUrgent = keys - _journalChange.Keys >= MaxNewerKeys || context.Node.Disk is { IsShort: true };
+            if (!(isOld || isUrgent) || !_command.IsReady) return;
             var request = new CompactionRequest { Revision = _journalChange.Revision };
             _command.Send(Command.Encode(CommandKind.CompactJournals, request, Caller.Process));
         }

@@ -33,6 +33,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
 
     private const int TreeDivisor = 32;
 
+    /// <summary>With more spare room than this many reserves, deletes cannot fill the disk between two measurements.</summary>
+    private const int PlentyFactor = 8;
+
     /// <summary>Files that are about to be renamed or deleted make the disk look smaller, so a lower capacity counts only later.</summary>
     private static readonly TimeSpan s_capacityPeriod = TimeSpan.FromSeconds(30);
 
@@ -70,8 +73,14 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     public bool IsShort => IsCrowded || _storeBytes >= ClusterLimitBytes / 4 * 3;
 
     /// <summary>The space for tombstones, apart from the room of a snapshot and a merge. Null if the disk has plenty.</summary>
-    public long? DeleteRoomBytes =>
-        UnspentBytes - SnapshotBytes - MergeBytes is { } spare && spare < 2 * reserveBytes ? Math.Max(0, spare - (reserveBytes / 2)) : null;
+    public long? DeleteRoomBytes
+    {
+        get
+        {
+            var spareBytes = UnspentBytes - SnapshotBytes - MergeBytes;
+            return spareBytes < PlentyFactor * reserveBytes ? Math.Max(0, spareBytes.Value - (reserveBytes / 2)) : null;
+        }
+    }
 
     /// <summary>The free space plus the node's own files.</summary>
     public long CapacityBytes => Volatile.Read(ref _capacityBytes);

@@ -1,0 +1,83 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Index;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Helps a follower whose index is full of garbage that it has no room to free. The leader's snapshot can replace its files, but it may
+/// delete those only while a majority without it has a newer state. So it falls behind on purpose, for as long as the others can spare it.
+/// </summary>
+internal sealed class GarbageEscape(Replica node)
+{
+    /// <summary>How long it waits for each commit after the first. The cluster may be idle, or may have lost a member.</summary>
+    private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(8);
+
+    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan s_firstAskPause = TimeSpan.FromSeconds(1);
+
+    private Attempt? _attempt;
+    private TimeSpan _nextAttempt;
+
+    /// <summary>The others must commit the first dropped entry within this time. Otherwise they need this member.</summary>
+    private TimeSpan TrialTime => node.Options.Election.Timeout;
+
+    private bool IsBlocked => node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+
+    /// <summary>Returns whether to drop the leader's entries.</summary>
+    public bool Drops(AppendEntries append, long lastIndex, TimeSpan now)
+    {
+        if (_attempt is null && now >= _nextAttempt && IsBlocked) BeginIfWorthIt(lastIndex, now);
+        if (_attempt is not { } attempt) return false;
+        if (append.CommitIndex > attempt.CommitIndex)
+        {
+            attempt.CommitIndex = append.CommitIndex;
+            attempt.EndsAt = now + s_maxSilence;
+        }
+
+        if (now >= attempt.EndsAt || lastIndex != attempt.LastIndex || !IsBlocked)
+        {
+            _attempt = null;
+            _nextAttempt = now + s_pause;
+            return false;
+        }
+
+        if (attempt.CommitIndex > lastIndex && now >= attempt.AskAt) Ask(attempt, append.From, now);
+        return true;
+    }
+
+    private void BeginIfWorthIt(long lastIndex, TimeSpan now)
+    {
+        var view = node.View.State.View;
+        if (view.Level >= FeatureLevel.BoundedSteps && IndexUse.Of(view.Index).GarbageBytes >= node.Options.Log.ReserveBytes)
+            _attempt = new(lastIndex) { CommitIndex = lastIndex, EndsAt = now + TrialTime };
+        else
+            _nextAttempt = now + s_firstAskPause;
+    }
+
+    private void Ask(Attempt attempt, MemberId leader, TimeSpan now)
+    {
+        if (attempt.AskPause == s_firstAskPause)
+            node.StorageLogger.LogWarning("{Node} has no room to free its garbage, so it asks the leader for a snapshot.", node.Name);
+        node.Peers.Send(leader, new SnapshotWanted(attempt.LastIndex + 1));
+        attempt.AskAt = now + attempt.AskPause;
+        if (attempt.AskPause < s_pause) attempt.AskPause *= 2;
+    }
+
+    private sealed class Attempt(long lastIndex)
+    {
+        public long LastIndex => lastIndex;
+
+        /// <summary>The highest index that the leader is known to have committed, but at least <see cref="LastIndex"/>.</summary>
+        public long CommitIndex { get; set; }
+
+        public TimeSpan EndsAt { get; set; }
+
+        public TimeSpan AskAt { get; set; }
+
+        public TimeSpan AskPause { get; set; } = s_firstAskPause;
+    }
+}

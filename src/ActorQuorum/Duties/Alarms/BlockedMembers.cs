@@ -1,0 +1,46 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// The leader's part in helping a member whose upkeep has no room. Only a follower that is behind can replace its files by a snapshot
+/// (docs/internals/storage.md, "A member that cannot free its garbage").
+/// </summary>
+internal sealed class BlockedMembers(DutyContext context, ClusterAlarm alarm)
+{
+    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(15);
+
+    private readonly Replica _node = context.Node;
+    private TimeSpan _nextHelp;
+    private bool _hasRefused;
+
+    public void OnWriteRefused() => _hasRefused = true;
+
+    /// <param name="shortMembers">The members whose disks are nearly full.</param>
+    public void Help(IReadOnlyCollection<MemberId> shortMembers)
+    {
+        if (context.Now < _nextHelp || context.State.View.Level < FeatureLevel.BoundedSteps) return;
+        if (_node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null) HandOver(shortMembers);
+        else if (_hasRefused && alarm.IsReady && !shortMembers.Contains(_node.Self)) RepeatAlarm(shortMembers);
+    }
+
+    private void HandOver(IReadOnlyCollection<MemberId> shortMembers)
+    {
+        var others = context.Membership.Members.Where(member => member.IsVoter && member.Id != _node.Self).Select(member => member.Id);
+        var successor = others.Except(shortMembers).FirstOrDefault(id => _node.GetSupportedLevel(id) is not null);
+        if (successor.IsNone) return;
+        _nextHelp = context.Now + s_pause;
+        context.Tell(new HandOver(successor));
+    }
+
+    /// <summary>Refused writes add no entry, so this gives the follower one that it can fall behind.</summary>
+    private void RepeatAlarm(IReadOnlyCollection<MemberId> shortMembers)
+    {
+        _hasRefused = false;
+        if (shortMembers.Count == 0) return;
+        _nextHelp = context.Now + s_pause;
+        alarm.Change(shortMembers.First(), isActive: true);
+    }
+}
