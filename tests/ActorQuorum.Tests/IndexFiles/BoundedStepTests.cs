@@ -172,6 +172,30 @@ public sealed class BoundedStepTests
         _rig.CountReadBytes(() => _rig.Store.View.Query(other)).ShouldBeLessThanOrEqualTo(before);
     }
 
+    [Theory]
+    [InlineData(20)]
+    [InlineData(KeyFileSummary.MaxBoundBytes + 8)]
+    public void The_keys_that_outlive_a_large_lease_are_listed_in_one_pass_and_counted_in_less(int prefixBytes)
+    {
+        const int Keys = 3000;
+        const int Gap = 150;
+        _rig = IndexRig.Create(memoryBytes: 50_000, segmentBytes: 16 << 20);
+        var prefix = new string('p', prefixBytes);
+        _rig.Apply(LeaseRequests.Grant(Lease, 60));
+        for (var i = 0; i < Keys; i++) _rig.Apply(StoredText.Put($"{prefix}{i:0000}", "v", i % Gap == 0 ? 0 : Lease));
+        _rig.Flush();
+        var passBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys));
+        var lookUpBytes = _rig.CountReadBytes(() => Layers.ListLive(KeyRange.All, Lease).Count().ShouldBe(Keys - (Keys / Gap)));
+        _rig.Apply(LeaseRequests.Revoke(Lease));
+
+        var listBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys / Gap));
+        var countBytes = _rig.CountReadBytes(() => Layers.CountBelow(Txns.Bytes($"{prefix}{Keys - 1}").Span).ShouldBe(Keys / Gap));
+
+        Layers.HasRemovals.ShouldBeTrue();
+        listBytes.ShouldBeLessThanOrEqualTo(passBytes);
+        countBytes.ShouldBeLessThan(lookUpBytes / 10);
+    }
+
     [Fact]
     public void A_step_reads_little_of_a_delete_whose_keys_share_a_long_prefix()
     {

@@ -14,6 +14,8 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
     /// <summary>Each snapshot lists the spans, so their number and their bounds are limited.</summary>
     private const int MaxSpans = 1024;
 
+    private const int ShortBoundBytes = KeyFileSummary.MaxBoundBytes;
+
     /// <summary>A span has at least one key for this many bytes of a block, unless its range ends.</summary>
     private const int BlockBytesPerSpanKey = 8;
 
@@ -61,7 +63,8 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
         {
             if (isLease && span.Count == 0) span = new(range with { From = Shorten(deleted.Key) });
 
-            if (span.Count >= spanKeys && deleted.Key.AsSpan().CommonPrefixLength(previous) < KeyFileSummary.MaxBoundBytes)
+            // A long bound needs a longer span, so that the list of spans does not grow with the length of the keys.
+            if (span.Count >= spanKeys && span.Count / spanKeys > deleted.Key.AsSpan().CommonPrefixLength(previous) / ShortBoundBytes)
             {
                 var bound = KeyRange.Separate(previous, deleted.Key).ToArray();
                 Spans.Add(span with { Keys = span.Keys with { To = bound } });

@@ -48,6 +48,7 @@ internal sealed class Removal : ILayer
         {
             _countsBefore[i + 1] = _countsBefore[i] + spans[i].Count;
             _history += spans[i].History;
+            if (lease != 0) MaxCountedKeys = Math.Max(MaxCountedKeys, spans[i].Count);
             Bytes += new StoredBytes(spans[i].TombstoneBytes, 0);
         }
     }
@@ -59,6 +60,9 @@ internal sealed class Removal : ILayer
     public ImmutableArray<RemovedSpan> Spans { get; }
 
     public int NetKeys => -_countsBefore[^1];
+
+    /// <summary>The most keys that a count looks up. A lease's span has other keys too, so a count must list the deleted ones.</summary>
+    public int MaxCountedKeys { get; }
 
     /// <summary>The size that the tombstones would have.</summary>
     public StoredBytes Bytes { get; }

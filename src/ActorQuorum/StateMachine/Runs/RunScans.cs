@@ -8,8 +8,12 @@ internal static class RunScans
     /// <summary>After this many useless rows in a row, a search is cheaper than reading on.</summary>
     private const int MaxUselessRows = 128;
 
+    /// <summary>A search counts about twenty times, so each key that a count may look up costs as much as this many rows.</summary>
+    private const long RowsPerCountedKey = 64;
+
     public static IEnumerable<KeyVersion> ScanNewest(this RunSet runs, KeyRange keys)
     {
+        var maxDeleted = MaxUselessRows + (RowsPerCountedKey * runs.MaxCountedKeys);
         var from = keys.From;
         while (from is not null)
         {
@@ -17,7 +21,7 @@ internal static class RunScans
             using var heads = new SortedMerge<KeyVersion>(
                 runs.All.Select(layer => (layer as IKeyRun)?.Heads(start) ?? []), SortedMerge.ByKey);
             byte[]? key = null;
-            for (var deleted = 0; deleted < MaxUselessRows;)
+            for (var deleted = 0L; deleted < maxDeleted;)
             {
                 if (!heads.MoveNext() || keys.EndsBefore(heads.Current.Key)) yield break;
                 var head = heads.Current;

@@ -24,9 +24,10 @@ internal sealed class RunSet
                 UsedBytes += run.UsedBytes;
                 CursorBytes += run.CursorBytes;
             }
-            else if (layer is Removal)
+            else if (layer is Removal removal)
             {
                 HasRemovals = true;
+                MaxCountedKeys += removal.MaxCountedKeys;
             }
             else
             {
@@ -48,6 +49,9 @@ internal sealed class RunSet
     public bool IsEmpty => All.IsEmpty;
 
     public bool HasRemovals { get; }
+
+    /// <inheritdoc cref="Removal.MaxCountedKeys"/>
+    public long MaxCountedKeys { get; }
 
     /// <summary>Whether trees wait to be written.</summary>
     public bool HasTrees { get; }
@@ -162,7 +166,7 @@ internal sealed class RunSet
         return null;
     }
 
-    /// <summary>Returns the number of live keys below a key, without visiting them.</summary>
+    /// <summary>Returns the number of live keys below a key. It visits at most <see cref="MaxCountedKeys"/> keys.</summary>
     public int CountBelow(ReadOnlySpan<byte> key)
     {
         var count = 0;
