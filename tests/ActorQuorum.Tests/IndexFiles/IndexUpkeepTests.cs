@@ -134,9 +134,9 @@ public sealed class IndexUpkeepTests
     [Fact]
     public void Writes_are_slowed_while_merging_is_behind()
     {
-        Start(log => log with { MaintenanceRateBytes = 3000, IndexMemoryBytes = 1000 });
+        Start(log => log with { MaintenanceRateBytes = 3000, IndexMemoryBytes = 1000 }, keys: 100);
         var mostLayers = 0;
-        for (var i = 300; i < 800; i++)
+        for (var i = 100; i < 800; i++)
         {
             var put = _cluster.Put(_leader, $"k{i}", new('v', 100));
             _cluster.RunUntil(() => put.IsEnded, "the put has ended");
@@ -206,7 +206,7 @@ public sealed class IndexUpkeepTests
 
     private static long GetFileBytes(SimulatedNode node) => node.Disk.FilesUnder(node.ValueDirectory).Sum(file => file.Length);
 
-    private void Start(Func<StorageOptions, StorageOptions>? change = null)
+    private void Start(Func<StorageOptions, StorageOptions>? change = null, int keys = 300)
     {
         var log = new StorageOptions { IndexMemoryBytes = 4000, IndexBlockBytes = 256, SegmentSizeBytes = 8000, ValueBatchBytes = 500 };
         _cluster = new(3, seed: 5, node => node with
@@ -216,7 +216,7 @@ public sealed class IndexUpkeepTests
         _leader = _cluster.RunUntilLeader();
         _follower = _cluster.Nodes.First(node => node != _leader);
         _cluster.RunFor(TimeSpan.FromSeconds(1));
-        Fill(0, 300);
+        Fill(0, keys);
         _cluster.RunFor(TimeSpan.FromSeconds(8));
         GetRuns(_follower).Files.ShouldNotBeEmpty();
         _cluster.Delay(message =>

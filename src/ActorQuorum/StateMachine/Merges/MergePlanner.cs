@@ -130,8 +130,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>The limits of a step can rule out all merges of similar runs. Two layers always fit.</summary>
     private MergeChoice? ChooseSmallestPair()
     {
-        var remainingLayers = _layers.All.Length - Unfinished.Sum(choice => choice.Count - 1);
-        if (remainingLayers < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;
+        if (_layers.All.Length < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;
         var pairs = Enumerable.Range(0, _layers.All.Length).Select(first => new MergeChoice(first, 2)).Where(CanBegin).ToList();
         return pairs.Count > 0 ? pairs.MinBy(pair => GetLayers(pair).Sum(GetSize)) : null;
     }

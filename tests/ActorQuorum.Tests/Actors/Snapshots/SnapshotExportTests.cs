@@ -110,7 +110,7 @@ public sealed class SnapshotExportTests
         _rig.Take(9);
         _rig.Take(10);
         slow.Export!.Aborted.IsCancellationRequested.ShouldBeFalse("both snapshots fit");
-        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 2000;
+        _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 400;
         _rig.Take(11);
         slow.Export.Aborted.IsCancellationRequested.ShouldBeTrue();
         Should.Throw<QuorumException>(() => slow.Export.Read(0, new byte[8])).Error.ShouldBe(QuorumError.NoSpace);
