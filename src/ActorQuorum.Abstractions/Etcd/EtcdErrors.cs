@@ -6,6 +6,9 @@ internal static class EtcdErrors
     /// <summary>The trailer that explains one of etcd's fixed messages, in UTF-8.</summary>
     public const string ReasonTrailer = "actorquorum-reason-bin";
 
+    /// <summary>A reason for a timeout, which does not mean that the quorum is lost.</summary>
+    public const string IndexDamaged = "the key index on this member's disk is damaged";
+
     public const string NoSpace = "etcdserver: mvcc: database space exceeded";
     public const string NoSuchLease = "etcdserver: requested lease not found";
     public const string NoUser = "etcdserver: user name is empty";
@@ -24,4 +27,6 @@ internal static class EtcdErrors
     public const string Starting = " is starting: ";
 
     public static bool IsStarting(string message) => message.Contains(Starting, StringComparison.Ordinal);
+
+    public static bool IsIndexDamaged(string message) => message.Contains(IndexDamaged, StringComparison.Ordinal);
 }

@@ -140,6 +140,7 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
         CallFailure.NoQuorum when e.IsUnreachable => new(
             ExitCode.NoQuorum, $"cannot connect: {e.Message}. Check that the nodes are running, and check --endpoints.", e),
         CallFailure.NoQuorum when EtcdErrors.IsStarting(e.Message) => new(ExitCode.NoQuorum, $"starting: {e.Message}", e),
+        CallFailure.NoQuorum when EtcdErrors.IsIndexDamaged(e.Message) => new(ExitCode.NoQuorum, $"damaged index: {e.Message}.", e),
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,
             $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",

@@ -176,7 +176,7 @@ internal sealed class HealthReport
             "Its memory quota is full: delete keys, or raise storage.quota.",
         { DiskQuotaBytes: > 0 } summary when summary.StoreBytes >= summary.DiskQuotaBytes =>
             "Its disk quota is full: delete keys, or raise storage.disk-quota.",
-        _ => "Free space on its disk, or delete keys.",
+        _ => "Free space on its disk, or delete keys and compact.",
     };
 
     private void Add(ActiveAlarm alarm, bool isActivatedByClient)

@@ -1,5 +1,7 @@
 using System.Text.Json.Nodes;
 using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 
@@ -19,6 +21,14 @@ public sealed class ErrorReasonTests
         var stream = JsonNode.Parse((await rig.Json.PostAsync("/v3/maintenance/snapshot", "{}")).Body)!["error"]!;
 
         foreach (var error in (JsonNode[])[call, stream]) ((string?)error["message"], (string?)error["reason"]).ShouldBe((NoSpace, Reason));
+    }
+
+    [Fact]
+    public void The_client_does_not_call_a_damaged_index_a_lost_quorum()
+    {
+        var damage = new CallFailedException(CallFailure.NoQuorum, $"etcdserver: request timed out: {EtcdErrors.IndexDamaged}");
+
+        ClientGateway.FormatMessage(QuorumError.NoLeader, damage).ShouldStartWith("damaged index: ");
     }
 
     [Fact]

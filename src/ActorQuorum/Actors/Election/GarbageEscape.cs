@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Helps a follower whose index is full of garbage that it has no room to free. The leader's snapshot can replace its files, but it may
+/// Helps a follower whose files are full of garbage that it has no room to free. The leader's snapshot can replace its files, but it may
 /// delete those only while a majority without it has a newer state. So it falls behind on purpose, for as long as the others can spare it.
 /// </summary>
 internal sealed class GarbageEscape(Replica node)
@@ -52,7 +52,8 @@ internal sealed class GarbageEscape(Replica node)
     private void BeginIfWorthIt(long lastIndex, TimeSpan now)
     {
         var view = node.View.State.View;
-        if (view.Level >= FeatureLevel.BoundedSteps && IndexUse.Of(view.Index).GarbageBytes >= node.Options.Log.ReserveBytes)
+        var garbageBytes = IndexUse.Of(view.Index).GarbageBytes + Math.Max(0, node.View.ValueFilesBytes - view.Index.Sizes.DiskBytes);
+        if (view.Level >= FeatureLevel.BoundedSteps && garbageBytes >= node.Options.Log.ReserveBytes)
             _attempt = new(lastIndex) { CommitIndex = lastIndex, EndsAt = now + TrialTime };
         else
             _nextAttempt = now + s_firstAskPause;

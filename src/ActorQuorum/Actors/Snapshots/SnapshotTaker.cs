@@ -16,8 +16,11 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     /// <summary>Only the first index files of a large store reach this size.</summary>
     private const long ProgressBytes = 96 << 20;
 
+    private static readonly TimeSpan s_warningPause = TimeSpan.FromMinutes(1);
+
     private readonly ByteRateLimiter _writeRate = new(node.SnapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
+    private TimeSpan _nextWarning;
     private long _previousIndex = node.Storage.Durable.Snapshot.Index;
 
     /// <summary>Raised with the new snapshot.</summary>
@@ -169,9 +172,14 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
         disk.Run(() => disk.Snapshots.Files.Delete(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index)));
-        node.StorageLogger.LogWarning(
-            "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log will keep growing.",
-            node.Name, why);
+        if (context.Now >= _nextWarning)
+        {
+            _nextWarning = context.Now + s_warningPause;
+            node.StorageLogger.LogWarning(
+                "{Node} could not finish a snapshot: {Reason}. It will retry later. Until then, its log will keep growing.",
+                node.Name, why);
+        }
+
         context.Storage.Tell(new SnapshotEnded(context.Now - draft.StartedAt));
         if (draft.LacksRoom)
             Blocked.Report(UpkeepWork.Snapshot, $"the disk has {node.Disk?.FreeBytes >> 20} MiB free, which is too little");

@@ -1,3 +1,4 @@
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Durability.Values;
@@ -60,7 +61,7 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         store is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _threads).Unwrap();
 
     public static QuorumException IndexDamaged(ValueUnavailableException damage) => new(
-        QuorumError.TimedOut, "the key index on this member's disk is damaged; ask another member, and see `aq status`", damage);
+        QuorumError.TimedOut, $"{EtcdErrors.IndexDamaged}; ask another member, and see `aq status`", damage);
 
     private static QuorumException TimedOut(ValueUnavailableException damage) => new(
         QuorumError.TimedOut,

@@ -106,7 +106,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
                     + "delete keys, or raise storage.disk-quota"
             : isLimitReached ? _limits.DescribeReached()
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
-            : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys";
+            : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
@@ -136,7 +136,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     private string Describe(MemberId member) => _shortages[member].Kind switch
     {
-        Shortage.Disk => $"the disk of {_node.NameOf(member)} is nearly full; free space on it, or delete keys",
+        Shortage.Disk => $"the disk of {_node.NameOf(member)} is nearly full; free space on it, or delete keys and compact",
         Shortage.MemoryQuota => $"the memory of the store on {_node.NameOf(member)} has reached storage.quota; delete keys, or raise it",
         Shortage.DiskQuota => $"the store on {_node.NameOf(member)} has reached storage.disk-quota; delete keys, or raise it",
         _ => $"the disk of {_node.NameOf(member)} is nearly full, or its store has reached storage.quota",

@@ -27,7 +27,7 @@ internal static class SpaceProblem
         Shortage.MemoryQuota => Create($"the store on {member} has reached storage.quota", "Delete keys, or raise storage.quota."),
         Shortage.DiskQuota =>
             Create($"the store on {member} has reached storage.disk-quota", "Delete keys, or raise storage.disk-quota."),
-        _ => Create($"the disk of {member} is nearly full", "Delete keys, remove other files from that disk, or enlarge it."),
+        _ => Create($"the disk of {member} is nearly full", "Remove other files from that disk, enlarge it, or delete keys and compact."),
     };
 
     private static NodeProblem? FindAtLeader(DutyContext context, MemberId? fullMember)
@@ -39,7 +39,7 @@ internal static class SpaceProblem
         if (fullMember is not { } member) return null;
         return Create(
             $"the store fills its room on the disk of {context.Node.NameOf(member)}",
-            "Delete keys, or enlarge that disk. If that member is gone for good, remove it.");
+            "Delete keys and compact, or enlarge that disk. If that member is gone for good, remove it.");
     }
 
     private static NodeProblem Create(string cause, string remedy) =>
