@@ -28,6 +28,21 @@ public sealed class SpaceProblemTests
         cluster.Nodes.Count(node => Find(node) is not null).ShouldBe(1);
     }
 
+    [Theory]
+    [InlineData(900_000, null)]
+    [InlineData(550_000, QuorumError.NoSpace)]
+    public void A_long_key_can_be_deleted_while_half_of_the_reserve_stays_free(int freeBytes, QuorumError? expected)
+    {
+        var cluster = new SimulatedCluster(1, seed: 1, node => node with { Log = node.Log with { ReserveBytes = 1_000_000 } });
+        var leader = cluster.RunUntilLeader();
+        var key = new string('k', 100_000);
+        cluster.RunToCompletion(cluster.Put(leader, key, "")).ShouldBeNull();
+        cluster.FillDisk(leader, freeBytes);
+        cluster.RunUntil(() => Find(leader) is not null, "the cluster refuses puts");
+
+        cluster.RunToCompletion(cluster.Delete(leader, key)).ShouldBe(expected);
+    }
+
     [Fact]
     public void The_leader_reports_the_alarm_of_a_client_until_it_is_cleared()
     {

@@ -19,8 +19,8 @@ namespace ActorQuorum.Duties.Alarms;
 /// </summary>
 internal sealed class SpaceAlarms(DutyContext context) : IDuty
 {
-    /// <summary>The maximum command size while space is low. Large enough for any reasonable delete.</summary>
-    private const int MaxLowSpaceCommandBytes = 64 << 10;
+    /// <summary>A command up to this size always fits into the log while space is low.</summary>
+    private const int SmallCommandBytes = 64 << 10;
 
     /// <summary>Counts have 32 bits, and pending commands can add more keys.</summary>
     public const int MaxKeys = 2_000_000_000;
@@ -93,7 +93,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
         if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
-        if (disk != DiskSpace.VeryLow && request.Payload.Length <= MaxLowSpaceCommandBytes && !RequestCost.NeedsSpace(request.Payload))
+        if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Keys.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
         Blocked.OnWriteRefused();
@@ -108,6 +108,15 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
+    }
+
+    /// <summary>A delete can be as long as its key. From feature level 9, deletes are paced, so they may use half the reserve.</summary>
+    private bool FitsReserve(int commandBytes)
+    {
+        if (commandBytes <= SmallCommandBytes) return true;
+        if (context.State.View.Level < FeatureLevel.BoundedSteps) return false;
+        var halfBytes = _node.Options.Log.ReserveBytes / 2;
+        return commandBytes <= halfBytes && (_node.Disk?.UnspentBytes ?? long.MaxValue) - commandBytes >= halfBytes;
     }
 
     /// <summary>Before feature level 9, each member must write the tombstones of a huge delete to an index file.</summary>
