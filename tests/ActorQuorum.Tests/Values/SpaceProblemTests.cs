@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.Tests.Cluster;
 
 namespace ActorQuorum.Tests.Values;
 
