@@ -47,6 +47,8 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
             if (cluster is QuorumProcesses) await ReportPausesAsync(cluster);
             await CompareRestartsAsync(cluster, keys);
         }
+
+        if (options.Contains("sweep")) await new SweepBenchmark(cluster, GetKey).RunAsync(sizes[^1]);
     }
 
     private static ByteString GetKey(int number) => s_keys.ToStoredKey(number.ToString("D8", CultureInfo.InvariantCulture));

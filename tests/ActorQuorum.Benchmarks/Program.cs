@@ -26,9 +26,10 @@ const string Usage = """
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
       start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
-      growth KEYS,... BYTES [etcd] [aq=PATH] [heap=MIB] [nodes=1] [load] [against=PATH]
+      growth KEYS,... BYTES [etcd] [aq=PATH] [heap=MIB] [nodes=1] [load] [sweep] [against=PATH]
                            fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
-                           "load" compares random requests with a small store, and "against" compares a page with another aq
+                           "load" compares random requests with a small store, and "against" compares a page with another aq.
+                           "sweep" deletes keys at the end, and measures the room that rewriting the index takes
       compare put|get CLIENTS ROUNDS ENDPOINTS...
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)

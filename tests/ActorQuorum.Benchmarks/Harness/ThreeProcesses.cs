@@ -23,6 +23,11 @@ internal abstract class ThreeProcesses : IDisposable
 
     public long DiskBytes => new DirectoryInfo(Files.Path).EnumerateFiles("*", SearchOption.AllDirectories).Sum(file => file.Length);
 
+    /// <summary>Returns the size of each node's index files.</summary>
+    public Dictionary<string, long> MeasureIndexes() => new DirectoryInfo(Files.Path).EnumerateFiles("*.idx", SearchOption.AllDirectories)
+        .GroupBy(file => file.DirectoryName!)
+        .ToDictionary(files => files.Key, files => files.Sum(file => file.Exists ? file.Length : 0));
+
     /// <summary>Drops the nodes' files from the operating system's cache. It needs GNU dd.</summary>
     public void EvictFiles()
     {
