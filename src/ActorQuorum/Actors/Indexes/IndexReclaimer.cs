@@ -34,7 +34,7 @@ internal sealed class IndexReclaimer(
     private long _sweptCompaction = CompactedRevision.None;
     private long _triedCompaction = CompactedRevision.None;
 
-    /// <summary>What the index had to keep when the current merge into the oldest run was first seen.</summary>
+    /// <summary>The size of the index without its garbage, at the start of the current merge into the oldest run.</summary>
     private long? _keptBytesAtStart;
     private bool _isBusy;
     private TimeSpan _nextLook;
