@@ -1,3 +1,4 @@
+using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Pressure;
@@ -56,9 +57,14 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
         return true;
     }
 
-    /// <summary>Deleted events do not count during the few seconds until their compaction.</summary>
-    private bool IsUnsettled(SimulatedNode node) =>
-        !node.IsRunning || faults.IsShared(node) || node.View.Index.Journals.LastChange > node.View.Index.Journals.Compacted;
+    /// <summary>Deleted events take room until their compaction. A slow merge can read garbage for long, and change no file.</summary>
+    private bool IsUnsettled(SimulatedNode node)
+    {
+        if (!node.IsRunning || faults.IsShared(node)) return true;
+        var index = node.View.Index;
+        var isMerging = index.Older.All.Any(layer => layer is FileRun { PendingInputs: > 0 });
+        return isMerging || index.Journals.LastChange > index.Journals.Compacted;
+    }
 
     private List<(string Path, int Length)> ListFiles() =>
         [.. _cluster.Nodes.SelectMany(node => node.Disk.FilesUnder(node.ValueDirectory))];

@@ -87,6 +87,9 @@ internal sealed class LoadSender(SimulatedProgram program, SimulatedGateway gate
         // The alarm can enter the log just before a command.
         if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
 
+        // A write that was repeated after a crash has taken effect, even if its answer is gone.
+        if (result.Error == Refusal.AnswerNotKept.Error) return;
+
         // A lease can expire before its put arrives, and a repeated grant, revocation or compaction finds its work done.
         var isExpected = result.IsSuccess || request is CompactionRequest || result.Error!.Contains("lease", StringComparison.Ordinal);
         if (!isExpected) throw new GuaranteeViolationException("ValidRequestsSucceed", $"a {request.Descriptor.Name}: {result.Error}");
