@@ -56,7 +56,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         foreach (var pin in _pins) pin?.Dispose();
     }
 
-    /// <summary>If the trees and the list find no room, what remains of the whole index may be smaller than they are.</summary>
+    /// <summary>Whether the trees and the list do not fit on the disk, and a rewrite of the remaining keys is smaller.</summary>
     private bool MustRewriteAll()
     {
         if (store is null || _runs.Damaged is not null) return false;
@@ -78,7 +78,7 @@ internal sealed class FileListCapture(StateHead head, KeyIndexRoot index, long a
         var oldest = _runs.All.LastOrDefault(IsUnlisted);
         if (oldest is null) return null;
 
-        // New files without a list would only take the room that a rewrite needs.
+        // Keep room for the list, because the new files are useless without it.
         var listBytes = Math.Max(0, MeasureListSoFar() + store!.Options.ListReserveBytes - store.Options.IndexReserveBytes);
         return new(store, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Horizon) { KeptFreeBytes = listBytes };
     }

@@ -8,8 +8,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>
-/// Helps a follower whose files are full of garbage that it has no room to free. The leader's snapshot can replace its files, but it may
-/// delete those only while a majority without it has a newer state. So it falls behind on purpose, for as long as the others can spare it.
+/// Gets the leader's snapshot for a follower that has no room to free its garbage. A follower may delete its files for a snapshot only
+/// while it is behind a majority. So it drops entries on purpose, as long as the others commit without it.
 /// </summary>
 internal sealed class GarbageEscape(Replica node)
 {

@@ -46,8 +46,8 @@ internal sealed class IndexReclaimer(
     private long KeptBytes => Index.Older.UsedBytes - IndexUse.Of(Index).GarbageBytes;
 
     /// <summary>
-    /// Whether the merge into the oldest run mostly copies garbage, because the deletes are in newer layers. Each new start needs the store
-    /// to halve, so a merge always ends.
+    /// Whether the merge into the oldest run mostly copies garbage, because the deletes are in newer layers. The store must halve before
+    /// each restart, so restarts cannot go on forever.
     /// </summary>
     private bool IsMergeOutdated => _keptBytesAtStart is { } before && 2 * KeptBytes < before;
 

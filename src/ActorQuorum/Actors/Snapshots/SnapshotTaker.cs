@@ -100,7 +100,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
 
     /// <summary>
     /// A snapshot may use half of the reserve, because the log can be trimmed once it is written. One that lists index files may use more,
-    /// because only it lets the files go that merging has replaced.
+    /// because replaced files can be deleted only after it.
     /// </summary>
     private void RequireRoom(SnapshotDraft draft, long bytes)
     {

@@ -45,7 +45,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
     public bool IsWanted => node.Snapshots is not null && node.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
-                        || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
+            || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
 
     public bool IsCapturing => _isCapturing;
 

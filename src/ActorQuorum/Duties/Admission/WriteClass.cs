@@ -45,7 +45,7 @@ internal static class WriteClasses
         return deletes ? WriteClass.Delete : WriteClass.Free;
     }
 
-    /// <summary>Instead of reading a file, it assumes a large range.</summary>
+    /// <summary>Reads no file. If the size of a range is not cached, it assumes that the range has all keys.</summary>
     public static DeleteCost EstimateDelete(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
         if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var fields) is null)

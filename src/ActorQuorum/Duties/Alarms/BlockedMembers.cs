@@ -35,7 +35,7 @@ internal sealed class BlockedMembers(DutyContext context, ClusterAlarm alarm)
         context.Tell(new HandOver(successor));
     }
 
-    /// <summary>Refused writes add no entry, so this gives the follower one that it can fall behind.</summary>
+    /// <summary>A follower falls behind by dropping an entry. Refused writes add none, so this adds one.</summary>
     private void RepeatAlarm(IReadOnlyCollection<MemberId> shortMembers)
     {
         _hasRefused = false;

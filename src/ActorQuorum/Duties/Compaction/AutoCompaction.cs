@@ -41,7 +41,7 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
 
     /// <summary>
     /// A watch can start at the compacted revision, so the keys that it has deleted stay on the disk. They must go if puts are
-    /// refused, or if their tombstones have no room. No client could do that, because it cannot compact beyond the newest revision.
+    /// refused, or if their tombstones have no room. A client cannot free them, because it cannot compact beyond the newest revision.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {

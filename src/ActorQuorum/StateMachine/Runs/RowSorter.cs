@@ -110,7 +110,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         _row.Bytes(fields);
     }
 
-    /// <summary>It grows the buffer at once, and counts that, because a key can be as long as a request.</summary>
+    /// <summary>Empties the buffer, and makes room for a row. It counts that memory, because a key can be very long.</summary>
     private void ClearRow(int sizeBytes)
     {
         _row.ResetWrittenCount();

@@ -8,7 +8,7 @@ internal static class RunScans
     /// <summary>After this many useless rows in a row, a search is cheaper than reading on.</summary>
     private const int MaxUselessRows = 128;
 
-    /// <summary>A search counts about twenty times, so each key that a count may look up costs as much as this many rows.</summary>
+    /// <summary>A search makes about twenty counts. For each key that a count can look up, it costs as much as this many rows.</summary>
     private const long RowsPerCountedKey = 64;
 
     public static IEnumerable<KeyVersion> ScanNewest(this RunSet runs, KeyRange keys)
