@@ -29,7 +29,9 @@ internal sealed partial class LoadConnection
 
     private readonly LoadTarget[] _targets;
     private readonly Caller[] _callers;
-    private readonly Random _random;
+
+    /// <summary>It has no seed, because a run that repeats the keys of the last one would find them in the cache.</summary>
+    private readonly Random _random = new();
     private readonly Dictionary<int, int> _callerByStream = [];
     private readonly List<int> _unsent = [];
     private readonly FrameBuffer _output = new();
@@ -53,7 +55,6 @@ internal sealed partial class LoadConnection
         _targetIndex = first % targets.Length;
         _target = targets[_targetIndex];
         _callers = new Caller[callers];
-        _random = new Random(first);
     }
 
     public LoadCounts Counts { get; private set; } = new();

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.History;
@@ -60,6 +61,21 @@ public sealed class BoundedStepTests
         Layers.All.Length.ShouldBe(1);
         Layers.Files.Select(file => file.File.Number).Take(3).ShouldBe(finished);
         _rig.Digest.ShouldBe(digest);
+    }
+
+    [Fact]
+    public void A_running_step_keeps_no_tree_in_memory_that_has_been_written()
+    {
+        Fill(400);
+        var (step, tree) = BeginStepBelowTree();
+
+        _rig.Flush();
+        _rig.Apply(StoredText.Put(Key(1), "later"));
+        _rig.Publish();
+        GC.Collect();
+
+        tree.IsAlive.ShouldBeFalse();
+        step.Dispose();
     }
 
     [Fact]
@@ -233,6 +249,15 @@ public sealed class BoundedStepTests
         Command.Encode(CommandKind.DeleteRange, Txns.Delete(key, end).RequestDeleteRange);
 
     /// <summary>Writes runs that each span all keys. Every second key has the lease.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private (MergeStep Step, WeakReference Tree) BeginStepBelowTree()
+    {
+        _rig.Apply(StoredText.Put(Key(0), "new"));
+        _rig.Store.SealIndex();
+        _rig.Publish();
+        return (new(_rig.Values, Layers, new(1, Runs), _rig.Store.View.Index.Horizon), new(Layers.All[0]));
+    }
+
     private void Fill(int keys)
     {
         _rig.Apply(LeaseRequests.Grant(Lease, 60));

@@ -51,6 +51,22 @@ public sealed class ValueCacheTests
     }
 
     [Fact]
+    public void A_full_cache_takes_an_offered_value_only_the_second_time()
+    {
+        Offer(1000);
+        Has(0).ShouldBeTrue();
+        while (_lengths.Count < 2 * SizeBytes / 1000) Add(1000);
+        var added = _lengths.Count - 1;
+
+        for (var i = 0; i < 2000; i++) Offer(1000);
+        var offered = _lengths.Count - 1;
+        (Has(added), Has(offered)).ShouldBe((true, false));
+
+        _cache.Offer(offered, GetBytes(offered));
+        Has(offered).ShouldBeTrue();
+    }
+
+    [Fact]
     public void A_value_of_more_than_a_sixteenth_is_not_cached()
     {
         Add(SizeBytes / 16);
@@ -82,6 +98,12 @@ public sealed class ValueCacheTests
     {
         _lengths.Add(length);
         _cache.Add(_lengths.Count - 1, GetBytes(_lengths.Count - 1));
+    }
+
+    private void Offer(int length)
+    {
+        _lengths.Add(length);
+        _cache.Offer(_lengths.Count - 1, GetBytes(_lengths.Count - 1));
     }
 
     private bool Has(int location)

@@ -40,10 +40,15 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     /// <summary>On a full disk, a step writes a smaller file, down to this part of the usual size.</summary>
     private const int SmallFileDivisor = 16;
 
+    /// <summary>The store is at rest while it takes longer than <see cref="s_restTime"/> for this many revisions.</summary>
+    private const int RestRevisions = 100;
+
+    private static readonly TimeSpan s_restTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
 
     private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
     private (object? Layers, TimeSpan Until) _idle;
+    private (long Revision, TimeSpan At) _lastWrites = (0, context.Now);
     private MergeStep? _step;
     private bool _beginsSweep;
     private ValueMover? _mover;
@@ -87,6 +92,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     /// <param name="isPaused">Whether another job needs the layers to stay as they are. An incomplete step is then given up.</param>
     public void Continue(bool isPaused)
     {
+        if (Index.Revision - _lastWrites.Revision >= RestRevisions) _lastWrites = (Index.Revision, context.Now);
         if (_isBusy) return;
         if (_step is { Outputs: not null, IsDisposed: true }) OnPublished();
         else if (_step is { Outputs: null } && (isPaused || Index.Older.IndexOf(_step.Inputs) < 0)) GiveUpStep();
@@ -105,6 +111,9 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     {
         var index = Index;
         if (index.Older.IsEmpty || (index.Older == _idle.Layers && context.Now < _idle.Until)) return;
+
+        // Those layers can have a tree, which must not stay in memory while merges run.
+        _idle = default;
 
         // A merge would slow down the replay.
         if (node.View.State.AppliedIndex < node.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
@@ -144,7 +153,9 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         if (_sweep is null or { HasBegun: true })
         {
             var isShort = node.Disk is { IsNearReserve: true } && !IsUrgent();
-            return isShort && oldest is { } freeing && planner.CanContinue(freeing) ? freeing : planner.ChooseRoutine();
+            if (isShort && oldest is { } freeing && planner.CanContinue(freeing)) return freeing;
+            var isResting = context.Now - _lastWrites.At >= s_restTime && node.Disk is not { IsShort: true };
+            return planner.ChooseRoutine() ?? (isResting && !planner.Unfinished.Any() ? planner.ChooseAtRest() : null);
         }
 
         var choice = planner.ChooseSweep(out _beginsSweep);

@@ -20,7 +20,11 @@ internal sealed class ValueCache
     /// <summary>A location can be in one of this many adjacent slots.</summary>
     private const int Ways = 8;
 
+    /// <summary>The cache remembers one offered location for this many slots.</summary>
+    private const int SlotsPerOffer = 64;
+
     private readonly Lock _gate = new();
+    private readonly long[] _offered;
     private readonly byte[]?[] _blocks;
     private readonly int _blockBytes;
     private readonly int _maxSlots;
@@ -36,6 +40,7 @@ internal sealed class ValueCache
         _start = _end = _blockBytes = (int)Math.Clamp(sizeBytes / MinBlocks, 1, MaxBlockBytes);
         _maxSlots = 1 << BitOperations.Log2((ulong)Math.Clamp(sizeBytes / 8 / SlotBytes, Ways, 1 << 28));
         _blocks = new byte[Math.Max(0, sizeBytes - ((long)_maxSlots * SlotBytes)) / _blockBytes][];
+        _offered = new long[Math.Max(1, _maxSlots / SlotsPerOffer)];
     }
 
     public long UsedBytes => Math.Min(RingBytes, (_end - 1) / _blockBytes * _blockBytes) + ((long)_slots.Length * SlotBytes);
@@ -71,8 +76,21 @@ internal sealed class ValueCache
         lock (_gate) Append(location, value);
     }
 
-    private static Span<Slot> GetWays(Slot[] slots, long location) =>
-        slots.AsSpan((int)(((ulong)location * 0x9E37_79B9_7F4A_7C15 >> 32) * (ulong)slots.Length >> 32) & -Ways, Ways);
+    /// <summary>
+    /// Like <see cref="Add"/>, for a value that is cheap to read again. A full cache takes it only if it was offered a short time ago too.
+    /// Otherwise random reads of a large store would displace the upper blocks of the index, which every read needs.
+    /// </summary>
+    public void Offer(long location, ReadOnlySpan<byte> value)
+    {
+        ref var offered = ref _offered[Spread(location, _offered.Length)];
+        if (!IsFull || offered == location) Add(location, value);
+        else offered = location;
+    }
+
+    /// <summary>Maps a location to a number below a count.</summary>
+    private static int Spread(long location, int count) => (int)(((ulong)location * 0x9E37_79B9_7F4A_7C15 >> 32) * (ulong)count >> 32);
+
+    private static Span<Slot> GetWays(Slot[] slots, long location) => slots.AsSpan(Spread(location, slots.Length) & -Ways, Ways);
 
     /// <summary>Returns the slot that has the location, or else the oldest one.</summary>
     private static ref Slot ChooseSlot(Slot[] slots, long location)

@@ -60,7 +60,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
             {
                 var isRead = !DiskReads.HasMissed && Files.TryReadAtOnce(ValueFiles.GetNumber(location), (uint)location, crc, into);
                 if (!isRead) DiskReads.Miss(value, into);
-                else if (keeps) Cache.Add(location, into);
+                else if (keeps) Cache.Offer(location, into);
                 return;
             }
 
@@ -96,9 +96,11 @@ internal sealed class ValueStore : ValueSource, IDisposable
         if (DiskReads.AreForbidden)
         {
             if (!Files.TryReadAtOnce(file.Number, offset, crc, into)) DiskReads.Miss(null, into);
-            if (DiskReads.HasMissed) return false;
+            else if (keeps) Cache.Offer(file.CacheLocation + offset, into);
+            return !DiskReads.HasMissed;
         }
-        else if (Files.Read(file, offset, crc, into) is { } problem)
+
+        if (Files.Read(file, offset, crc, into) is { } problem)
         {
             if (problem == ValueProblem.Gone) throw new ValueUnavailableException(problem, null, "The index file has been replaced.");
             file.IsDamaged = true;

@@ -21,6 +21,15 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>A run is merged with the newer ones once those are this much larger. So about four equal runs become one.</summary>
     private const double Growth = 2.5;
 
+    /// <summary>At rest, a run is merged with the newer ones as soon as those have this part of its size.</summary>
+    private const double GrowthAtRest = 0.25;
+
+    /// <summary>At rest, a run stays as it is if it has more than this part of the index. Few runs can be so large.</summary>
+    private const int LargeDivisor = 4;
+
+    /// <summary>So few layers are not worth a merge at rest.</summary>
+    private const int FewLayers = 3;
+
     /// <summary>Runs below this part of <c>storage.index-memory</c> count as equal.</summary>
     private const int SmallDivisor = 64;
 
@@ -61,8 +70,18 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     public MergeChoice? ChooseRoutine()
     {
         var candidates = Unfinished.Where(CanContinue).ToList();
-        if (Unfinished.Count() < MaxUnfinished && (ChooseSimilar() ?? ChooseSmallestPair()) is { } added) candidates.Add(added);
+        if (Unfinished.Count() < MaxUnfinished && (ChooseSimilar(Growth, CanBegin) ?? ChooseSmallestPair()) is { } added)
+            candidates.Add(added);
         return candidates.Count > 0 ? candidates.MinBy(GetCostPerLayer) : ChooseOutdated();
+    }
+
+    /// <summary>Returns a merge that is worth its cost only while hardly anyone writes, or null. It saves reads some layers.</summary>
+    public MergeChoice? ChooseAtRest()
+    {
+        if (!IsBounded || _layers.All.Length <= FewLayers) return null;
+        return ChooseSimilar(GrowthAtRest, choice => CanBegin(choice) && GetLayers(choice).All(IsMinorRun));
+
+        bool IsMinorRun(ILayer layer) => layer is FileRun run && run.UsedBytes <= _layers.UsedBytes / LargeDivisor;
     }
 
     /// <summary>
@@ -107,17 +126,17 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 
     private long GetCostPerLayer(MergeChoice choice) => GetLayers(choice).Sum(GetSize) / (choice.Count - 1);
 
-    private MergeChoice? ChooseSimilar()
+    private MergeChoice? ChooseSimilar(double growth, Func<MergeChoice, bool> isAllowed)
     {
         var smallBytes = Math.Max(1, store.Options.IndexMemoryBytes / SmallDivisor);
         for (var first = 0; first < _layers.All.Length; first++)
         {
             MergeChoice? best = null;
             var newerBytes = 0L;
-            for (var count = 1; count <= MaxInputs && CanBegin(new(first, count)); count++)
+            for (var count = 1; count <= MaxInputs && isAllowed(new(first, count)); count++)
             {
                 var sizeBytes = Math.Max(smallBytes, GetSize(_layers.All[first + count - 1]));
-                if (newerBytes >= Growth * sizeBytes) best = new(first, count);
+                if (newerBytes >= growth * sizeBytes) best = new(first, count);
                 newerBytes += sizeBytes;
             }
 

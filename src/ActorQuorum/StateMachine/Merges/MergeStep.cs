@@ -31,7 +31,11 @@ internal sealed class MergeStep : IDisposable
     private const int MaxReadFiles = 4;
 
     private readonly ValueStore _store;
-    private readonly RunSet _index;
+
+    /// <summary>The inputs and the layers below them. A newer tree must not stay in memory for as long as the step runs.</summary>
+    private readonly RunSet _layers;
+    private readonly bool _continues;
+    private readonly bool _hasOtherFiles;
     private readonly Horizon _horizon;
     private readonly KeySizes _sizes;
     private readonly IDisposable? _pin;
@@ -47,17 +51,17 @@ internal sealed class MergeStep : IDisposable
     public MergeStep(ValueStore store, RunSet index, MergeChoice choice, Horizon horizon)
     {
         _store = store;
-        _index = index;
+        _layers = index.From(choice.First);
+        _continues = choice.Continues;
+        _hasOtherFiles = index.All.Where((_, at) => at < choice.First + FirstSource || at >= choice.End)
+            .Any(layer => layer is FileRun { Slices.IsEmpty: false });
         _horizon = horizon;
         _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
-        _pin = index.Pin();
-        Choice = choice;
+        _pin = _layers.Pin();
         Inputs = index.All[choice.First..choice.End];
         FileBytes = store.IndexFileBytes;
         Invariant.Check(!choice.Continues || Earlier!.PendingInputs == choice.Count - 1, "a merge continues with other inputs");
     }
-
-    public MergeChoice Choice { get; }
 
     public ImmutableArray<ILayer> Inputs { get; }
 
@@ -78,9 +82,9 @@ internal sealed class MergeStep : IDisposable
 
     public bool IsDisposed => _isDisposed;
 
-    private FileRun? Earlier => Choice.Continues ? (FileRun)Inputs[0] : null;
+    private FileRun? Earlier => _continues ? (FileRun)Inputs[0] : null;
 
-    private int FirstSource => Choice.Continues ? Choice.First + 1 : Choice.First;
+    private int FirstSource => _continues ? 1 : 0;
 
     /// <summary>Continues until a budget is spent, and returns the bytes spent. After an exception, it cannot continue.</summary>
     /// <exception cref="DiskFullException">The disk has no room.</exception>
@@ -114,9 +118,9 @@ internal sealed class MergeStep : IDisposable
     private IEnumerator<int> Begin()
     {
         // The writer holds about as much as one more input.
-        _memoryBytes = Inputs.OfType<FileRun>().Sum(run => run.CursorBytes) * (Choice.Count + 1) / Choice.Count;
+        _memoryBytes = Inputs.OfType<FileRun>().Sum(run => run.CursorBytes) * (Inputs.Length + 1) / Inputs.Length;
         _store.AddUpkeepMemory(_memoryBytes);
-        _writer = new(_store, _horizon, _index.From(Choice.End))
+        _writer = new(_store, _horizon, _layers.From(Inputs.Length))
         {
             FileBytes = FileBytes,
             KeptFreeBytes = KeptFreeBytes,
@@ -128,7 +132,7 @@ internal sealed class MergeStep : IDisposable
     /// <summary>Gives the cost of each row that it reads or writes.</summary>
     private IEnumerable<int> Copy(RunWriter writer)
     {
-        var copiedBytes = new StoredBytes[Choice.End - FirstSource];
+        var copiedBytes = new StoredBytes[Inputs.Length - FirstSource];
         using var versions = new SortedMerge<KeyVersion>(Enumerable.Range(FirstSource, copiedBytes.Length).Select(Read), SortedMerge.ByKey);
         byte[]? lastKey = null;
         var lastSource = -1;
@@ -159,21 +163,18 @@ internal sealed class MergeStep : IDisposable
         }
 
         foreach (var rowBytes in writer.EndFile(next: null)) yield return rowBytes;
-        if (!HasOtherFiles()) writer.RequireFile();
+        if (!_hasOtherFiles) writer.RequireFile();
         writer.EndFileAtOnce(next: null);
         Complete(writer, rest: []);
     }
 
-    private IEnumerable<KeyVersion> Read(int at) => _index.All[at] is MemoryRun tree ? tree.KeptVersions(_horizon) : _index.VersionsOf(at);
-
-    private bool HasOtherFiles() =>
-        _index.All.Where((_, at) => at < FirstSource || at >= Choice.End).Any(layer => layer is FileRun { Slices.IsEmpty: false });
+    private IEnumerable<KeyVersion> Read(int at) => Inputs[at] is MemoryRun tree ? tree.KeptVersions(_horizon) : _layers.VersionsOf(at);
 
     private ILayer CutInput(int at, Cut cut, StoredBytes copiedBytes)
     {
-        if (_index.All[at] is not Removal removal) return ((FileRun)_index.All[at]).After(cut, copiedBytes);
+        if (Inputs[at] is not Removal removal) return ((FileRun)Inputs[at]).After(cut, copiedBytes);
         var end = removal.LastRevision > cut.Revision ? KeyRange.After(cut.Key) : cut.Key;
-        return removal.From(end, _index.From(at + 1), _sizes);
+        return removal.From(end, _layers.From(at + 1), _sizes);
     }
 
     private void Complete(RunWriter writer, ImmutableArray<ILayer> rest)
