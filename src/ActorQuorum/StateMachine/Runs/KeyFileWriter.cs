@@ -85,13 +85,13 @@ internal sealed class KeyFileWriter : IDisposable
         var changesStart = _output.SizeBytes;
         var table = new TableWriter(_output);
         _summary.FirstChange = _changes.Sort();
-        for (var i = 0; i < _changes.Count; i++) yield return CopyChange(i, table);
+        for (var i = 0; i < _changes.Count; i++) yield return CopyChange(table);
         _summary.Roots[2] = table.Complete();
         _summary.ChangeBytes = _output.SizeBytes - changesStart;
 
         table = new(_output);
         _leaseKeys.Sort();
-        for (var i = 0; i < _leaseKeys.Count; i++) yield return CopyLeaseKey(i, table);
+        for (var i = 0; i < _leaseKeys.Count; i++) yield return CopyLeaseKey(table);
         _summary.Roots[3] = table.Complete();
 
         WriteFooter();
@@ -175,9 +175,9 @@ internal sealed class KeyFileWriter : IDisposable
         }
     }
 
-    private int CopyChange(int at, TableWriter table)
+    private int CopyChange(TableWriter table)
     {
-        var key = _changes.GetRow(at, out var fields);
+        var key = _changes.ReadNext(out var fields);
         var netKeys = fields.Signed();
         var history = new StoredBytes(fields.Number(), fields.Number());
         var row = table.Add(key);
@@ -190,9 +190,9 @@ internal sealed class KeyFileWriter : IDisposable
         return key.Length;
     }
 
-    private int CopyLeaseKey(int at, TableWriter table)
+    private int CopyLeaseKey(TableWriter table)
     {
-        var key = _leaseKeys.GetRow(at, out _);
+        var key = _leaseKeys.ReadNext(out _);
         table.Add(key);
         return key.Length;
     }

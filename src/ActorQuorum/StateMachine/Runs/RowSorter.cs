@@ -6,22 +6,29 @@ using ActorQuorum.Durability.Values;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Collects rows that arrive in key order, and returns them ordered by a number and then by key. The rows lie in a few pooled chunks,
-/// because an object for each row would live just long enough to cause full garbage collections. As in a <see cref="Block"/>, each key
+/// Collects rows that arrive in key order, and returns them ordered by a number and then by key. As in a <see cref="Block"/>, each key
 /// omits what it shares with the first one of its chunk.
 /// </summary>
+/// <remarks>
+/// The rows lie in small pooled chunks, which are sorted one by one and then merged. An object for each row would live just long enough
+/// to cause full garbage collections, and one array for all rows would stay in the pool.
+/// </remarks>
 /// <param name="store">Counts the memory.</param>
 internal sealed class RowSorter(ValueStore store) : IDisposable
 {
-    private const int ChunkBytes = 64 << 10;
-    private const int EntryBytes = 16;
+    private const int ChunkBytes = 16 << 10;
 
-    /// <summary>About the most that a row takes besides its key and its fields, including its entry.</summary>
+    /// <summary>A row has at least its number and three lengths.</summary>
+    private const int MinRowBytes = 4;
+
+    /// <summary>About the most that a row takes besides its key and its fields.</summary>
     private const int RowBytes = 28;
 
-    private readonly List<ArraySegment<byte>> _chunks = [];
+    private readonly List<Chunk> _chunks = [];
     private readonly ArrayBufferWriter<byte> _row = new();
-    private Entry[]? _entries;
+
+    /// <summary>The chunks with unread rows. Rows with equal numbers keep the order in which they arrived.</summary>
+    private PriorityQueue<int, (long Number, int Chunk)>? _unread;
     private long _countedBytes;
 
     public int Count { get; private set; }
@@ -31,18 +38,17 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
 
     public void Add(long number, ReadOnlySpan<byte> key, ReadOnlySpan<byte> fields)
     {
-        Invariant.Check(_entries is null, "a row was added after the sorting");
-        var hasChunk = _chunks.Count > 0;
-        Encode(number, key, hasChunk ? key.CommonPrefixLength(GetFirstKey(_chunks[^1])) : 0, fields);
-        if (!hasChunk || _chunks[^1].Count + _row.WrittenCount > _chunks[^1].Array!.Length)
+        Invariant.Check(_unread is null, "a row was added after the sorting");
+        var chunk = _chunks.Count > 0 ? _chunks[^1] : null;
+        if (chunk is not null) Encode(number, key, key.CommonPrefixLength(chunk.FirstKey), fields);
+        if (chunk is null || chunk.End + _row.WrittenCount > chunk.Bytes.Length)
         {
-            Encode(number, key, shared: 0, fields);
-            AddChunk(_row.WrittenCount);
+            Encode(number, key, shared: key.Length, fields);
+            chunk = AddChunk(key, _row.WrittenCount);
         }
 
-        var chunk = _chunks[^1];
-        _row.WrittenSpan.CopyTo(chunk.Array.AsSpan(chunk.Count));
-        _chunks[^1] = new(chunk.Array!, 0, chunk.Count + _row.WrittenCount);
+        _row.WrittenSpan.CopyTo(chunk.Bytes.AsSpan(chunk.End));
+        chunk.End += _row.WrittenCount;
         Count++;
         SizeBytes += RowBytes + key.Length + fields.Length;
     }
@@ -50,60 +56,81 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
     /// <summary>Returns the lowest number.</summary>
     public long Sort()
     {
-        _entries = ArrayPool<Entry>.Shared.Rent(Count);
-        Take((long)_entries.Length * EntryBytes);
-        var listed = 0;
-        for (var chunk = 0; chunk < _chunks.Count; chunk++)
+        _unread = new(_chunks.Count);
+        for (var at = 0; at < _chunks.Count; at++)
         {
-            var reader = new RowReader(_chunks[chunk]);
-            while (reader.Position < _chunks[chunk].Count)
-            {
-                var offset = reader.Position;
-                _entries[listed++] = new(Decode(ref reader).Number, chunk, offset);
-            }
+            SortRows(_chunks[at].Unread);
+            Enqueue(at);
         }
 
-        _entries.AsSpan(0, Count).Sort();
-        return Count == 0 ? long.MaxValue : _entries[0].Number;
+        return _unread.TryPeek(out _, out var lowest) ? lowest.Number : long.MaxValue;
     }
 
-    /// <summary>Returns the number of a row followed by its key, as a table stores them. The result is valid until the next call.</summary>
-    public ReadOnlySpan<byte> GetRow(int at, out RowReader fields)
+    /// <summary>Returns the next row's number followed by its key, as a table stores them. It is valid until the next call.</summary>
+    public ReadOnlySpan<byte> ReadNext(out RowReader fields)
     {
-        var chunk = _chunks[_entries![at].Chunk];
-        var reader = new RowReader(chunk.AsSpan(_entries[at].Offset));
+        var at = _unread!.Dequeue();
+        var chunk = _chunks[at];
+        var reader = new RowReader(chunk.Unread);
         var row = Decode(ref reader);
+        chunk.Next += reader.Position;
+        Enqueue(at);
+
         fields = new(row.Fields);
         ClearRow(sizeof(long) + row.Shared + row.Suffix.Length);
         KeyFile.WriteRowNumber(_row.GetSpan(sizeof(long)), row.Number);
         _row.Advance(sizeof(long));
-        _row.Raw(GetFirstKey(chunk)[..row.Shared]);
+        _row.Raw(chunk.FirstKey[..row.Shared]);
         _row.Raw(row.Suffix);
         return _row.WrittenSpan;
     }
 
     public void Dispose()
     {
-        foreach (var chunk in _chunks.Where(chunk => chunk.Array!.Length == ChunkBytes)) ArrayPool<byte>.Shared.Return(chunk.Array!);
-        if (_entries is not null) ArrayPool<Entry>.Shared.Return(_entries);
+        foreach (var chunk in _chunks.Where(chunk => chunk.Bytes.Length == ChunkBytes)) ArrayPool<byte>.Shared.Return(chunk.Bytes);
         _chunks.Clear();
-        _entries = null;
+        _unread = null;
         Count = 0;
         Take(-_countedBytes);
     }
 
-    private static ReadOnlySpan<byte> GetFirstKey(ReadOnlySpan<byte> chunk)
+    private static void SortRows(Span<byte> rows)
     {
-        var reader = new RowReader(chunk);
-        return Decode(ref reader).Suffix;
+        var places = ArrayPool<Place>.Shared.Rent(ChunkBytes / MinRowBytes);
+        var copy = ArrayPool<byte>.Shared.Rent(ChunkBytes);
+        rows.CopyTo(copy);
+        var count = 0;
+        var reader = new RowReader(copy);
+        while (reader.Position < rows.Length)
+        {
+            var start = reader.Position;
+            var number = Decode(ref reader).Number;
+            places[count++] = new(number, start, reader.Position - start);
+        }
+
+        places.AsSpan(0, count).Sort();
+        foreach (var place in places.AsSpan(0, count))
+        {
+            copy.AsSpan(place.Start, place.Length).CopyTo(rows);
+            rows = rows[place.Length..];
+        }
+
+        ArrayPool<byte>.Shared.Return(copy);
+        ArrayPool<Place>.Shared.Return(places);
     }
 
     private static StoredRow Decode(scoped ref RowReader reader) =>
         new() { Number = reader.Number(), Shared = (int)reader.Number(), Suffix = reader.Bytes(), Fields = reader.Bytes() };
 
+    private void Enqueue(int at)
+    {
+        var rows = _chunks[at].Unread;
+        if (!rows.IsEmpty) _unread!.Enqueue(at, (new RowReader(rows).Number(), at));
+    }
+
     private void Encode(long number, ReadOnlySpan<byte> key, int shared, ReadOnlySpan<byte> fields)
     {
-        ClearRow(RowBytes + key.Length + fields.Length);
+        ClearRow(RowBytes + key.Length - shared + fields.Length);
         _row.Number(number);
         _row.Number(shared);
         _row.Bytes(key[shared..]);
@@ -119,17 +146,37 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         if (_row.Capacity > capacity) Take(_row.Capacity - capacity);
     }
 
-    private void AddChunk(int minBytes)
+    /// <summary>A chunk for a long key has room for only one row.</summary>
+    private Chunk AddChunk(ReadOnlySpan<byte> key, int rowBytes)
     {
-        var array = minBytes <= ChunkBytes ? ArrayPool<byte>.Shared.Rent(ChunkBytes) : new byte[minBytes];
-        _chunks.Add(new(array, 0, 0));
-        Take(array.Length);
+        var minBytes = key.Length + rowBytes;
+        var bytes = minBytes <= ChunkBytes ? ArrayPool<byte>.Shared.Rent(ChunkBytes) : new byte[minBytes];
+        key.CopyTo(bytes);
+        Take(bytes.Length);
+        _chunks.Add(new(bytes, key.Length));
+        return _chunks[^1];
     }
 
     private void Take(long bytes)
     {
         _countedBytes += bytes;
         store.AddUpkeepMemory(bytes);
+    }
+
+    /// <summary>A key, followed by rows.</summary>
+    private sealed class Chunk(byte[] bytes, int keyBytes)
+    {
+        private readonly int _keyBytes = keyBytes;
+
+        public byte[] Bytes => bytes;
+
+        public int Next { get; set; } = keyBytes;
+
+        public int End { get; set; } = keyBytes;
+
+        public ReadOnlySpan<byte> FirstKey => bytes.AsSpan(0, _keyBytes);
+
+        public Span<byte> Unread => bytes.AsSpan(Next, End - Next);
     }
 
     private ref struct StoredRow
@@ -140,13 +187,8 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         public ReadOnlySpan<byte> Fields;
     }
 
-    /// <summary>Rows with equal numbers keep the order in which they arrived.</summary>
-    private readonly record struct Entry(long Number, int Chunk, int Offset) : IComparable<Entry>
+    private readonly record struct Place(long Number, int Start, int Length) : IComparable<Place>
     {
-        public int CompareTo(Entry other)
-        {
-            if (Number != other.Number) return Number < other.Number ? -1 : 1;
-            return Chunk != other.Chunk ? Chunk - other.Chunk : Offset - other.Offset;
-        }
+        public int CompareTo(Place other) => Number != other.Number ? Number.CompareTo(other.Number) : Start - other.Start;
     }
 }
