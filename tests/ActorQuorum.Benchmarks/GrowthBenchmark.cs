@@ -39,12 +39,11 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
             Report.Line(
                 $"{cluster.Name}, {keys} keys of {valueBytes} bytes: fill {watch.Elapsed.TotalSeconds:0} s, ",
                 $"disk of a node {(cluster.DiskBytes / Nodes) >> 20} MiB, {written:0.0} bytes written for each stored byte");
-            if (Find("against") is { } other) await ComparePagesAsync(cluster, other, keys);
-            if (options.Contains("load") && keys == sizes[^1]) await CompareLoadsAsync(cluster, keys);
             Report.Line(
                 $"{await GetTermAsync(node) - firstTerm} elections, ",
-                $"private memory of the largest node {cluster.Processes.Max(process => process?.PrivateBytes) >> 20} MiB");
+                $"private memory of the largest node {MeasureMemory(cluster) >> 20} MiB");
             if (cluster is QuorumProcesses) await ReportPausesAsync(cluster);
+            if (keys == sizes[^1]) await CompareSpeedsAsync(cluster, sizes);
             await CompareRestartsAsync(cluster, keys);
         }
 
@@ -52,6 +51,8 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
     }
 
     private static ByteString GetKey(int number) => s_keys.ToStoredKey(number.ToString("D8", CultureInfo.InvariantCulture));
+
+    private static long? MeasureMemory(ThreeProcesses cluster) => cluster.Processes.Max(process => process?.PrivateBytes);
 
     private static Task<RangeResponse> ReadPageAsync(Endpoint endpoint, int first, int limit) => endpoint.CallAsync(
         (node, call) => node.KV.RangeAsync(new() { Key = GetKey(first), RangeEnd = s_keys.ToStoredKey("a"), Limit = limit }, call),
@@ -105,25 +106,41 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
         return (await ReadPageAsync(first, 0, limit: 1)).Count == keys ? seconds : throw new InvalidOperationException("Keys are missing.");
     }
 
-    private async Task CompareLoadsAsync(ThreeProcesses large, int keys)
+    /// <summary>The program in the option <c>against</c> gets the same keys, in the same stages.</summary>
+    private async Task CompareSpeedsAsync(ThreeProcesses cluster, int[] sizes)
+    {
+        using var other = Find("against") is { } program ? Create(program, portOffset: 40) : null;
+        if (other is not null)
+        {
+            await other.StartAsync();
+            foreach (var (first, keys) in sizes.Prepend(0).Zip(sizes))
+            {
+                await FillAsync(other, first, keys);
+                Report.Line($"{other.Program}, {keys} keys: private memory of the largest node {MeasureMemory(other) >> 20} MiB");
+            }
+        }
+
+        if (options.Contains("load")) await CompareLoadsAsync(other is null ? [cluster] : [cluster, other], sizes[^1]);
+        else if (other is not null) await ComparePagesAsync(cluster, other, sizes[^1]);
+    }
+
+    private async Task CompareLoadsAsync(ThreeProcesses[] large, int keys)
     {
         using var small = Create(Find("aq"), portOffset: 20);
         await small.StartAsync();
-        Report.Line($"The first line of each pair is a store of 10,000 keys.");
+        Report.Line($"The lines of each kind are: a store of 10,000 keys, the large one, and any other program's.");
         foreach (var kind in (string[])["get", "put"])
         {
             var plan = CompareBenchmark.CreatePlan(kind, 64, string.Join(',', small.Endpoints))
                 with { Keyspace = s_keys, ValueBytes = valueBytes, Duration = TimeSpan.FromSeconds(1) };
-            LoadPlan[] plans = [plan, plan with { Endpoints = large.Endpoints, Keys = keys, DoKeysExist = true }];
+            LoadPlan[] plans =
+                [plan, .. large.Select(cluster => plan with { Endpoints = cluster.Endpoints, Keys = keys, DoKeysExist = true })];
             await CompareBenchmark.RunAsync(Rounds, plans, warmup: TimeSpan.FromSeconds(30));
         }
     }
 
-    private async Task ComparePagesAsync(ThreeProcesses cluster, string program, int keys)
+    private static async Task ComparePagesAsync(ThreeProcesses cluster, QuorumProcesses other, int keys)
     {
-        using var other = Create(program, portOffset: 20);
-        await other.StartAsync();
-        await FillAsync(other, 0, keys);
         using Endpoint own = new(cluster.Endpoints[await cluster.FindLeaderAsync()]);
         using Endpoint theirs = new(other.Endpoints[await other.FindLeaderAsync()]);
         await Task.WhenAll(TimeAsync(own, seconds: 30), TimeAsync(theirs, seconds: 30));
@@ -131,7 +148,7 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
         for (var round = 0; round < Rounds; round++) times.Add((await TimeAsync(own, 0.5), await TimeAsync(theirs, 0.5)));
         Report.Line(
             $"a page of 500 with its count: {Report.Median([.. times.Select(time => time.Own)]):0.00} ms, ",
-            $"{Report.Median([.. times.Select(time => time.Own / time.Theirs)]):0.00} times the time of {program}");
+            $"{Report.Median([.. times.Select(time => time.Own / time.Theirs)]):0.00} times the time of {other.Program}");
 
         async Task<double> TimeAsync(Endpoint endpoint, double seconds)
         {
