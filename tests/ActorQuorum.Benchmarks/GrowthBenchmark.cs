@@ -29,30 +29,15 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
     public async Task RunAsync(int[] sizes)
     {
         using ThreeProcesses cluster = options.Contains("etcd") ? new EtcdProcesses() : Create(Find("aq"), portOffset: 0);
-        await cluster.StartAsync();
-        foreach (var (first, keys) in sizes.Prepend(0).Zip(sizes))
-        {
-            using var node = new Endpoint(cluster.Endpoints[0]);
-            var (firstTerm, watch) = (await GetTermAsync(node), Stopwatch.StartNew());
-            await FillAsync(cluster, first, keys);
-            var written = (double)cluster.Processes[0]!.WrittenBytes / (keys - first) / (GetKey(0).Length + valueBytes);
-            Report.Line(
-                $"{cluster.Name}, {keys} keys of {valueBytes} bytes: fill {watch.Elapsed.TotalSeconds:0} s, ",
-                $"disk of a node {(cluster.DiskBytes / Nodes) >> 20} MiB, {written:0.0} bytes written for each stored byte");
-            Report.Line(
-                $"{await GetTermAsync(node) - firstTerm} elections, ",
-                $"private memory of the largest node {MeasureMemory(cluster) >> 20} MiB");
-            if (cluster is QuorumProcesses) await ReportPausesAsync(cluster);
-            if (keys == sizes[^1]) await CompareSpeedsAsync(cluster, sizes);
-            await CompareRestartsAsync(cluster, keys);
-        }
-
+        using var other = Find("against") is { } program ? Create(program, portOffset: 40) : null;
+        await GrowAsync(cluster, sizes);
+        if (other is not null) await GrowAsync(other, sizes);
+        if (options.Contains("load")) await CompareLoadsAsync(other is null ? [cluster] : [cluster, other], sizes[^1]);
+        else if (other is not null) await ComparePagesAsync(cluster, other, sizes[^1]);
         if (options.Contains("sweep")) await new SweepBenchmark(cluster, GetKey).RunAsync(sizes[^1]);
     }
 
     private static ByteString GetKey(int number) => s_keys.ToStoredKey(number.ToString("D8", CultureInfo.InvariantCulture));
-
-    private static long? MeasureMemory(ThreeProcesses cluster) => cluster.Processes.Max(process => process?.PrivateBytes);
 
     private static Task<RangeResponse> ReadPageAsync(Endpoint endpoint, int first, int limit) => endpoint.CallAsync(
         (node, call) => node.KV.RangeAsync(new() { Key = GetKey(first), RangeEnd = s_keys.ToStoredKey("a"), Limit = limit }, call),
@@ -74,7 +59,7 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
     /// <summary>Only one of the two clusters runs at a time.</summary>
     private async Task CompareRestartsAsync(ThreeProcesses cluster, int keys)
     {
-        using var empty = Create(Find("aq"), portOffset: 20);
+        using var empty = Create((cluster as QuorumProcesses)?.Program ?? Find("aq"), portOffset: 20);
         List<(double Empty, double Full)> times = [];
         for (var round = 0; round < Restarts; round++)
         {
@@ -106,24 +91,28 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
         return (await ReadPageAsync(first, 0, limit: 1)).Count == keys ? seconds : throw new InvalidOperationException("Keys are missing.");
     }
 
-    /// <summary>The program in the option <c>against</c> gets the same keys, in the same stages.</summary>
-    private async Task CompareSpeedsAsync(ThreeProcesses cluster, int[] sizes)
+    private async Task GrowAsync(ThreeProcesses cluster, int[] sizes)
     {
-        using var other = Find("against") is { } program ? Create(program, portOffset: 40) : null;
-        if (other is not null)
+        await cluster.StartAsync();
+        foreach (var (first, keys) in sizes.Prepend(0).Zip(sizes))
         {
-            await other.StartAsync();
-            foreach (var (first, keys) in sizes.Prepend(0).Zip(sizes))
-            {
-                await FillAsync(other, first, keys);
-                Report.Line($"{other.Program}, {keys} keys: private memory of the largest node {MeasureMemory(other) >> 20} MiB");
-            }
+            using var node = new Endpoint(cluster.Endpoints[0]);
+            var (firstTerm, watch) = (await GetTermAsync(node), Stopwatch.StartNew());
+            await FillAsync(cluster, first, keys);
+            var written = (double)cluster.Processes[0]!.WrittenBytes / (keys - first) / (GetKey(0).Length + valueBytes);
+            Report.Line(
+                $"{(cluster as QuorumProcesses)?.Program ?? cluster.Name}, {keys} keys of {valueBytes} bytes: ",
+                $"fill {watch.Elapsed.TotalSeconds:0} s, ",
+                $"disk of a node {(cluster.DiskBytes / Nodes) >> 20} MiB, {written:0.0} bytes written for each stored byte");
+            Report.Line(
+                $"{await GetTermAsync(node) - firstTerm} elections, ",
+                $"private memory of the largest node {cluster.Processes.Max(process => process?.PrivateBytes) >> 20} MiB");
+            if (cluster is QuorumProcesses) await ReportPausesAsync(cluster);
+            await CompareRestartsAsync(cluster, keys);
         }
-
-        if (options.Contains("load")) await CompareLoadsAsync(other is null ? [cluster] : [cluster, other], sizes[^1]);
-        else if (other is not null) await ComparePagesAsync(cluster, other, sizes[^1]);
     }
 
+    /// <summary>Each kind begins without cached files. Otherwise the cluster that was filled last would be faster.</summary>
     private async Task CompareLoadsAsync(ThreeProcesses[] large, int keys)
     {
         using var small = Create(Find("aq"), portOffset: 20);
@@ -135,6 +124,7 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
                 with { Keyspace = s_keys, ValueBytes = valueBytes, Duration = TimeSpan.FromSeconds(1) };
             LoadPlan[] plans =
                 [plan, .. large.Select(cluster => plan with { Endpoints = cluster.Endpoints, Keys = keys, DoKeysExist = true })];
+            foreach (var cluster in large) cluster.EvictFiles();
             await CompareBenchmark.RunAsync(Rounds, plans, warmup: TimeSpan.FromSeconds(30));
         }
     }

@@ -33,7 +33,7 @@ internal abstract class ThreeProcesses : IDisposable
     {
         foreach (var file in Directory.EnumerateFiles(Files.Path, "*", SearchOption.AllDirectories))
         {
-            using var dd = Process.Start("dd", [$"of={file}", "oflag=nocache", "conv=notrunc,fdatasync", "count=0", "status=none"]);
+            using var dd = Process.Start("dd", [$"of={file}", "oflag=nocache", "conv=nocreat,notrunc,fdatasync", "count=0", "status=none"]);
             dd.WaitForExit();
         }
     }
