@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.IndexFiles;
 
