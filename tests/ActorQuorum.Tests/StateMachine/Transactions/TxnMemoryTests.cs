@@ -34,7 +34,9 @@ public sealed class TxnMemoryTests
             CommandGrowth.GetMaxBytes(command);
         });
 
-        allocatedBytes.ShouldBeLessThan(1000);
+        // The runtime's count can be off by one allocation context of 8 KiB.
+        allocatedBytes.ShouldBeLessThan(10_000);
+        command.Length.ShouldBeGreaterThan(10_000);
     }
 
     [Theory]
