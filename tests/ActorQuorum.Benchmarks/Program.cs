@@ -28,7 +28,7 @@ const string Usage = """
       start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
       growth KEYS,... BYTES [etcd] [aq=PATH] [heap=MIB] [nodes=1] [load] [sweep] [against=PATH]
                            fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
-                           "load" compares random requests with a small store, and "against" compares a page with another aq.
+                           "load" compares random requests with a small store, and "against" runs another aq beside it.
                            "sweep" deletes keys at the end, and measures the room that rewriting the index takes
       compare put|get CLIENTS ROUNDS ENDPOINTS...
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster

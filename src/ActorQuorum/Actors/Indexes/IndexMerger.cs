@@ -112,7 +112,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         var index = Index;
         if (index.Older.IsEmpty || (index.Older == _idle.Layers && context.Now < _idle.Until)) return;
 
-        // Those layers can have a tree, which must not stay in memory while merges run.
+        // The remembered layers can include a tree, which must not stay in memory while merges run.
         _idle = default;
 
         // A merge would slow down the replay.

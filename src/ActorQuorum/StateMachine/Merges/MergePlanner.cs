@@ -75,7 +75,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return candidates.Count > 0 ? candidates.MinBy(GetCostPerLayer) : ChooseOutdated();
     }
 
-    /// <summary>Returns a merge that is worth its cost only while hardly anyone writes, or null. It saves reads some layers.</summary>
+    /// <summary>Returns a merge that makes reads faster, but is worth its cost only while there are few writes, or null.</summary>
     public MergeChoice? ChooseAtRest()
     {
         if (!IsBounded || _layers.All.Length <= FewLayers) return null;
