@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// <summary>
 /// Runs the journal's own code. Writers compete for a few persistence ids, and projections resume from their offsets. A recovery must have
 /// every acknowledged event, and a projection must get each one once and in order, unless it was deleted. After a restore or
-/// <c>solo</c>, a projection must get the new events or an error.
+/// <c>solo</c>, a projection must get the new events or an error, and a writer that has kept running must leave no hole.
 /// </summary>
 internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 {
@@ -146,11 +146,30 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         }
     }
 
+    /// <summary>The writer knows events that the store may have lost. After a refusal, it recovers, and writes again.</summary>
+    private async Task KeepWritingAsync(QuorumStore store, string id)
+    {
+        var reader = new EventReader(new(store), s_keys);
+        var write = CreateWrite(id, _stored.Keys.Where(key => key.Id == id).Select(key => key.SequenceNr).DefaultIfEmpty().Max(), out _);
+        await new RecordCommitter(store, s_keys).CommitAsync([write]);
+        if (write.Task.Exception is not null)
+        {
+            var (highest, _) = await reader.ReadHighestAsync(write.Id, default);
+            await new RecordCommitter(store, s_keys).CommitAsync([CreateWrite(id, highest, out _)]);
+        }
+
+        var expected = 1L;
+        await foreach (var page in reader.ReadAsync(write.Id, 1, long.MaxValue, default))
+            foreach (var next in page)
+                Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
+    }
+
     private async Task ContinueAloneAsync(SimulatedProgram program)
     {
         var alone = programs.Cluster.Nodes.Select(node => node.SoloNode).FirstOrDefault(node => node is { IsRunning: true });
         if (alone is null) return;
         var store = new QuorumStore(new SimulatedGateway(programs, program.Process.Clock, alone));
+        await KeepWritingAsync(store, s_ids[0]);
         var (queries, offset, id) = (new JournalQueries(store, s_keys, isLive: false), _projections[0].Offset, $"alone {_serial}");
         var write = CreateWrite(id, 0, out var events);
         await new RecordCommitter(store, s_keys).CommitAsync([write]);

@@ -12,7 +12,8 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(1);
 
     private readonly TxnCommitter _transactions = new(store, keys);
-    private long _refusedAt;
+    private long _strictRefusedAt;
+    private long _appendRefusedAt;
 
     /// <summary>Completes the task of each write. Returns the error if a whole request failed.</summary>
     public async Task<Exception?> CommitAsync(List<RecordWrite> writes)
@@ -51,22 +52,36 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
         return [.. writes.Skip(done).Where(write => !write.Task.IsCompleted)];
     }
 
-    /// <summary>Returns null if the cluster cannot append.</summary>
+    private static bool IsRecent(ref long refusedAt) =>
+        Volatile.Read(ref refusedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_askAgainAfter;
+
+    /// <summary>Returns null if the cluster cannot append. At feature level 8, it appends without the check for a hole.</summary>
     private async Task<ReadOnlyMemory<byte>?> TryAppendAsync(List<RecordWrite> writes)
     {
-        if (Volatile.Read(ref _refusedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_askAgainAfter) return null;
-        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing);
+        if (!IsRecent(ref _strictRefusedAt))
+        {
+            if (await SendAsync(writes, isStrict: true).AnyContext() is { } refused) return refused;
+            Volatile.Write(ref _strictRefusedAt, Scheduler.Time.GetTimestamp());
+        }
+
+        if (IsRecent(ref _appendRefusedAt)) return null;
+        var answer = await SendAsync(writes, isStrict: false).AnyContext();
+        if (answer is null) Volatile.Write(ref _appendRefusedAt, Scheduler.Time.GetTimestamp());
+        return answer;
+    }
+
+    private Task<ReadOnlyMemory<byte>?> SendAsync(List<RecordWrite> writes, bool isStrict)
+    {
+        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, isStrict);
         var scratch = new PackedWriter(UsualRecordBytes);
         foreach (var write in writes) write.AddTo(request, scratch);
-        if (await store.TrySendAsync(CommandKind.Append, request, CancellationToken.None).AnyContext() is { } refused) return refused;
-        Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
-        return null;
+        return store.TrySendAsync(CommandKind.Append, request, CancellationToken.None);
     }
 
     private async Task FailAsync(RecordWrite write)
     {
         var (head, _) = await new StoreReader(store).GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
-        write.TrySetException(write.Conflict(Head.Decode(head)));
+        write.Refuse(Head.Decode(head));
     }
 
     private async Task<Exception?> CommitInTransactionsAsync(List<RecordWrite> writes)

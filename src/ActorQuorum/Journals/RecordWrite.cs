@@ -20,9 +20,6 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     public CancellationToken CancellationToken => cancellationToken;
 
-    /// <summary>Whether the head is expected to be missing.</summary>
-    public bool IsFirst { get; set; } = knownHighest == 0;
-
     public int EventCount => _events.Count;
 
     public int TagCount => _tags?.Count ?? 0;
@@ -31,6 +28,12 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     /// <summary>An upper bound for the write's share of the request.</summary>
     public long SizeBytes { get; private set; }
+
+    /// <summary>The head that has made the store refuse this write, or null.</summary>
+    public long? ConflictingHead { get; private set; }
+
+    /// <summary>Whether the head is expected to be missing.</summary>
+    private bool IsFirst => knownHighest == 0;
 
     public void Add(ReadOnlySpan<StoredEvent> events, long sizeBytes)
     {
@@ -41,21 +44,34 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         SizeBytes += sizeBytes;
     }
 
-    public QuorumException Conflict(long head) => new(
-        QuorumError.Refused,
-        $"another writer has stored events up to sequence number {head}, but this one knows only {knownHighest}. "
-        + "Run one actor for each persistence id, and restart this actor so that it recovers");
+    public void Refuse(long head)
+    {
+        ConflictingHead = head;
+        TrySetException(new QuorumException(QuorumError.Refused, head < knownHighest
+            ? $"the journal ends at sequence number {head}, but this writer is at {knownHighest}, so its events would leave a hole. "
+                + "The cluster may have been restored. Restart this actor so that it recovers"
+            : $"another writer has stored events up to sequence number {head}, but this one knows only {knownHighest}. "
+                + "Run one actor for each persistence id, and restart this actor so that it recovers"));
+    }
+
+    /// <summary>Returns a write that stores the same events as the first ones of their id.</summary>
+    public RecordWrite AsFirst()
+    {
+        var first = new RecordWrite(persistenceId, knownHighest: 0, cancellationToken);
+        first.Add([.. _events], SizeBytes);
+        return first;
+    }
 
     public void AddTo(PackedWriter append, PackedWriter scratch) => AppendBatch.Write(
         append, Id, knownHighest, _events[^1].SequenceNr, (IReadOnlyCollection<string>?)_tags ?? [],
         new EventRecord(0, Id.IsHashed ? persistenceId : "", _events).WriteTo(scratch.Reset()).Written);
 
-    /// <summary>Adds the comparison that refuses a second writer, and the puts.</summary>
+    /// <summary>Adds the comparison that refuses a second writer or a hole, and the puts.</summary>
     public void AddTo(TxnRequest txn, List<RequestOp> puts, PersistenceKeys keys, Epoch epoch, int lastPosition)
     {
         var record = new EventRecord(epoch.Number, Id.IsHashed ? persistenceId : "", _events);
         var (head, last, indexValue) = (keys.Head(Id), record.LastSequenceNr, epoch.EncodeIndexValue(lastPosition));
-        txn.Compare.Add(IsFirst ? Txn.ModifiedAt(head, 0) : Txn.ValueBelow(head, Head.Encode(knownHighest + 1)));
+        txn.Compare.Add(IsFirst ? Txn.ModifiedAt(head, 0) : Txn.HasValue(head, Head.Encode(knownHighest)));
         puts.Add(Txn.Put(head, Head.Encode(last)));
         puts.Add(Txn.Put(keys.Record(Id, last), record.Encode()));
         puts.Add(Txn.Put(keys.IndexKey(null, epoch.Number, Id, last), indexValue));

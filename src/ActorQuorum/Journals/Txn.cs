@@ -20,8 +20,8 @@ internal static class Txn
     public static Compare ModifiedBefore(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Less, ModRevision = revision };
 
-    public static Compare ValueBelow(ByteString key, ByteString value) =>
-        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = value };
+    public static Compare HasValue(ByteString key, ByteString value) =>
+        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Equal, Value = value };
 
     public static RequestOp Get(ByteString key) => new() { RequestRange = new() { Key = key } };
 

@@ -43,11 +43,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
     private async Task ResolveConflictAsync(RecordWrite write)
     {
         var (head, _) = await _reader.GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
-        if (head is not null || write.IsFirst) throw write.Conflict(Head.Decode(head));
-
-        // A journal can begin above sequence number 1, for example after a snapshot was imported.
-        write.IsFirst = true;
-        await CommitAsync([write]).AnyContext();
+        write.Refuse(Head.Decode(head));
     }
 
     /// <summary>Returns false if the comparison of a head failed.</summary>

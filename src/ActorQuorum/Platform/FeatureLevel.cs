@@ -35,6 +35,9 @@ internal static class FeatureLevel
     /// <summary>The first level at which the state machine deletes the first events of a record.</summary>
     public const int TrimmedRecords = 9;
 
+    /// <summary>The first level at which an append can refuse a writer that is ahead of the stored events.</summary>
+    public const int StrictAppends = 9;
+
     /// <summary>A txn can have more than 128 operations.</summary>
     public const int WideTxns = Appends;
 

@@ -1,6 +1,7 @@
 using System.Collections.Frozen;
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
@@ -47,8 +48,16 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     /// <inheritdoc cref="GetLevel(ReadOnlyMemory{byte})"/>
     public int GetLevel(CommandKind kind, ReadOnlyMemory<byte> request) =>
         Levels.TryGetValue(kind, out var level) && !(kind == CommandKind.Auth && IsUnknownAuthChange(request))
-            ? kind == CommandKind.Txn && request.Span.StartsWith(TxnFields.WideMark) ? FeatureLevel.WideTxns : level
+            ? GetLevelOfForm(kind, request.Span) ?? level
             : FeatureLevel.Unknown;
+
+    /// <summary>Returns null unless the request has a form that is newer than its kind.</summary>
+    private static int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
+    {
+        CommandKind.Txn when request.StartsWith(TxnFields.WideMark) => FeatureLevel.WideTxns,
+        CommandKind.Append when AppendBatch.HasStrictFlag(request) => FeatureLevel.StrictAppends,
+        _ => null,
+    };
 
     private static bool IsUnknownAuthChange(ReadOnlyMemory<byte> request)
     {

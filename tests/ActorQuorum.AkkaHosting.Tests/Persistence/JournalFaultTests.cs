@@ -1,3 +1,5 @@
+using ActorQuorum.Stores;
+using Akka.Actor;
 using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
@@ -5,6 +7,11 @@ namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 [Collection(nameof(SharedNode))]
 public sealed class JournalFaultTests(SharedNode shared)
 {
+    private static readonly string s_drafts = NoteSerializer.Settings + $$"""
+        akka.persistence.journal.actorquorum.event-adapters.draft = "{{typeof(DraftAdapter).AssemblyQualifiedName}}"
+        akka.persistence.journal.actorquorum.event-adapter-bindings { "{{typeof(Draft).AssemblyQualifiedName}}" = draft }
+        """;
+
     private readonly InterceptedNode _node = new(shared.Node);
 
     [Fact]
@@ -21,6 +28,49 @@ public sealed class JournalFaultTests(SharedNode shared)
         (await second.FailToWriteAsync("a", 3, "second")).Message.ShouldContain("another writer");
 
         (await first.ReplayAsync("a")).Payloads.ShouldBe(["first", "first"]);
+    }
+
+    [Fact]
+    public async Task An_actor_whose_events_are_all_lost_stops_without_writing()
+    {
+        await using var plugins = new PluginSystem(shared.Store, settings: s_drafts);
+        var notebook = plugins.System.ActorOf(Props.Create(() => new Notebook("a", null)));
+        notebook.Tell(new Draft("lost"));
+        await notebook.Ask<string>("texts").InTime();
+        await shared.Store.DeleteAsync(StoreRange.StartingWith(plugins.Root));
+
+        notebook.Tell(new Draft("ahead"));
+
+        await notebook.WatchAsync().InTime();
+        (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task A_writer_that_is_ahead_of_a_restored_journal_fails_and_continues_after_a_recovery(int restored)
+    {
+        await using var plugins = new PluginSystem(shared.Store);
+        for (var number = 1; number <= restored; number++) await plugins.WriteAsync("a", number, "kept");
+
+        (await plugins.FailToWriteAsync("a", 7, "ahead")).Message.ShouldMatch($"ends at sequence number {restored}, .* at 6, .* hole");
+        await plugins.WriteAsync("a", (await plugins.ReplayAsync("a")).Highest + 1, "next");
+
+        (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBe(Enumerable.Range(1, restored + 1).Select(number => (long)number));
+    }
+
+    [Fact]
+    public async Task An_actor_continues_behind_a_snapshot_that_is_ahead_of_the_journal()
+    {
+        await using var plugins = new PluginSystem(shared.Store, settings: s_drafts);
+        await plugins.SaveAsync("a", 6, "copied");
+        var notebook = plugins.System.ActorOf(Props.Create(() => new Notebook("a", null)));
+
+        notebook.Tell(new Draft("bad"));
+        notebook.Tell(new Draft("next"));
+
+        (await notebook.Ask<string>("texts").InTime()).ShouldBe("[copied]next");
+        (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBe([8]);
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
     public async Task Without_the_append_command_the_plugins_write_the_documented_bytes()
     {
         var (node, writes) = (new InterceptedNode(Shared.Node), 0);
-        node.OnWrite = send => ++writes == 1 ? throw new QuorumException(QuorumError.UpgradeNeeded, "") : send();
+        node.OnWrite = send => ++writes <= 2 ? throw new QuorumException(QuorumError.UpgradeNeeded, "") : send();
         await using var older = new PluginSystem(node.Store, Plugins.KeyPrefix);
         await older.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
         await Plugins.SaveAsync("a", 2, "hi"u8.ToArray(), new DateTime(300, DateTimeKind.Utc));

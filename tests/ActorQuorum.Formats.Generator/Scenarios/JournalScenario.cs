@@ -27,6 +27,11 @@ internal static class JournalScenario
         byte[] append = [1, .. new byte[16], 1, .. "j"u8, 0, 1, 2, 1, .. "c"u8, 0, 2, 0, (byte)pair.Length, .. pair];
         await SendAsync("Append", append, revision: 6);
         await SendAsync("TrimEvents", [1, 1, .. "j"u8, 2, 1, .. "c"u8, 2, 1], revision: 7);
+
+        // A strict append stores the first events of "d", and refuses those of "e", whose writer is ahead.
+        byte[] events = [2, 0, (byte)pair.Length, .. pair];
+        byte[] strict = [1, .. new byte[16], 1, .. "j"u8, 4, 2, 2, 1, .. "d"u8, 0, .. events, 2, 1, .. "e"u8, 1, .. events];
+        await SendAsync("Append", strict, revision: 8);
         var expected = await Transcript.RecordAsync(workspace[1], ["cluster", "history"]);
         await workspace.StopAsync(1);
         examples.Add("journal", expected, workspace.Root, "n1.conf", "data");

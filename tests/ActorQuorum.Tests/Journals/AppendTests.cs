@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.IndexFiles;
@@ -23,6 +24,41 @@ public sealed class AppendTests
 
         result.Payload.ToArray().ShouldBe([1, 0, 0, 1, 0]);
         (await _rig.ReadAsync()).Select(found => $"{found.PersistenceId}{found.Event.SequenceNr}").ShouldBe(["b1", "c1", "a1", "c2"]);
+    }
+
+    [Theory]
+    [InlineData(true, "a")]
+    [InlineData(true, "new")]
+    [InlineData(false, "a")]
+    [InlineData(false, "new")]
+    public async Task A_writer_that_is_ahead_changes_nothing(bool canAppend, string id)
+    {
+        _rig.CanAppend = canAppend;
+        await _rig.WriteAsync("a", 1, 3);
+        var digest = _rig.Disk.Digest;
+
+        (await Should.ThrowAsync<QuorumException>(() => _rig.WriteAsync(id, 5, 1))).Message.ShouldContain("would leave a hole");
+
+        _rig.Disk.Digest.ShouldBe(digest);
+    }
+
+    [Fact]
+    public void An_append_of_version_0_9_keeps_its_level_and_may_leave_a_gap()
+    {
+        var command = TestEvents.Encode(TestEvents.Record("a", 5, "t", ""));
+
+        CommandSet.Current.GetLevel(command).ShouldBe(FeatureLevel.Appends);
+        _rig.Disk.Apply(command)!.Payload.ToArray().ShouldBe([0]);
+    }
+
+    [Fact]
+    public async Task A_server_of_version_0_9_gets_appends_instead_of_transactions()
+    {
+        _rig.KnowsStrictAppends = false;
+
+        await _rig.WriteAsync("a", 1, 1);
+
+        Epoch.GetMark((await _rig.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.Revisions);
     }
 
     [Theory]

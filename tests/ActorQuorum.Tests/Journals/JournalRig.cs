@@ -1,6 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
@@ -21,6 +23,8 @@ internal sealed class JournalRig : IStoreGateway
 
     /// <summary>If false, the journal falls back to the transactions of earlier releases.</summary>
     public bool CanAppend { get; set; } = true;
+
+    public bool KnowsStrictAppends { get; set; } = true;
 
     public int LargestCommandBytes { get; set; }
 
@@ -48,6 +52,8 @@ internal sealed class JournalRig : IStoreGateway
     {
         LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
         if (!CanAppend && JournalCommands.Is((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
+        if (!KnowsStrictAppends && CommandSet.Current.GetLevel(command) > FeatureLevel.Appends)
+            return Task.FromResult(Refusal.MalformedMessage.At(0));
         return Task.FromResult(Disk.Apply(AppendBatch.Is(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
     }
 

@@ -19,6 +19,9 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     private readonly PluginSettings _settings;
 
+    /// <summary>Whether the current message comes from a program that writes without a persistent actor, such as a migration.</summary>
+    private bool _isImport;
+
     public QuorumJournal(Config config) =>
         (_settings, _parts) = (new(config, PluginSettings.JournalSection), new(CreateParts, LazyThreadSafetyMode.PublicationOnly));
 
@@ -34,6 +37,9 @@ internal sealed class QuorumJournal : AsyncWriteJournal
             await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
             var (highest, _) =
                 await _parts.Value.Reader.ReadHighestAsync(KeyName.Of(persistenceId), cancellationToken).ConfigureAwait(false);
+
+            // In a recovery, Akka passes the number of the snapshot.
+            if (fromSequenceNr > highest) _parts.Value.Writer.Gaps.Add(persistenceId, writerGuid: null, fromSequenceNr + 1, highest);
             return highest;
         }
         catch (QuorumException e)
@@ -77,9 +83,15 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         }
     }
 
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        _isImport = message is WriteMessages write && !MayBePersistent(write.PersistentActor);
+        return base.AroundReceive(receive, message);
+    }
+
     protected override Task<IImmutableList<Exception?>?> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        _parts.Value.Writer.WriteAsync(messages, cancellationToken);
+        _parts.Value.Writer.WriteAsync(messages, _isImport, cancellationToken);
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
@@ -93,6 +105,12 @@ internal sealed class QuorumJournal : AsyncWriteJournal
             throw StoreFailure.Explain(e, "delete the events", persistenceId);
         }
     }
+
+    private static bool MayBePersistent(IActorRef writer) => writer switch
+    {
+        ActorRefWithCell local => local.Underlying.Props?.Type is not { } type || type.IsAssignableTo(typeof(Eventsourced)),
+        _ => writer is IActorRefScope { IsLocal: false },
+    };
 
     private Parts CreateParts()
     {

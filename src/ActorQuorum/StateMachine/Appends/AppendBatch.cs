@@ -6,7 +6,7 @@ namespace ActorQuorum.StateMachine.Appends;
 /// <summary>The events of one persistence id in an <see cref="AppendBatch"/>.</summary>
 /// <param name="Number">The place in the batch, from 0.</param>
 /// <param name="Id">The persistence id.</param>
-/// <param name="KnownHighest">The record is refused if the id's head is above this number.</param>
+/// <param name="KnownHighest">The record is refused if the id's head is above this number. See <see cref="AppendBatch.IsStrict"/>.</param>
 /// <param name="LastSequenceNr">The new head.</param>
 /// <param name="Events">The number of events.</param>
 /// <param name="Tags">The tags of all events.</param>
@@ -46,17 +46,41 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>In the year 2091. A clock that is far ahead still leaves half of all offsets.</summary>
     private const long MaxTime = 1L << 51;
 
+    /// <summary>Added to the number of the <see cref="Sharing"/>.</summary>
+    private const int StrictFlag = 4;
+
     private static readonly DateTimeOffset s_origin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     public Sharing Sharing { get; init; }
+
+    /// <summary>Whether a record is also refused if its writer is ahead of the head. It would leave a hole, as after a restore.</summary>
+    public bool IsStrict { get; init; }
 
     public int KeyCount => Records.Sum(record => AppendRecord.UntaggedKeys + record.Tags.Length);
 
     public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.Append, ..];
 
     /// <summary>Begins a request. <see cref="Write"/> adds each record.</summary>
-    public static PackedWriter Begin(PersistenceKeys keys, int records, int capacity, Sharing sharing = Sharing.Auto) =>
-        new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix).Number((int)sharing).Number(records);
+    public static PackedWriter Begin(PersistenceKeys keys, int records, int capacity, Sharing sharing = default, bool isStrict = false) =>
+        new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix)
+            .Number((int)sharing + (isStrict ? StrictFlag : 0)).Number(records);
+
+    /// <summary>Reads only the start of a request.</summary>
+    public static bool HasStrictFlag(ReadOnlySpan<byte> request)
+    {
+        try
+        {
+            var reader = new PackedReader(default, request);
+            reader.FixedNumber();
+            reader.FixedNumber();
+            reader.Bytes();
+            return (reader.Number() & StrictFlag) != 0;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
 
     public static void Write(
         PackedWriter request, KeyName id, long knownHighest, long last, IReadOnlyCollection<string> tags, ReadOnlySpan<byte> value)
@@ -86,7 +110,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             var clusterId = reader.FixedNumber();
             var time = reader.FixedNumber();
             var prefix = reader.Text();
-            var sharing = (Sharing)reader.Number();
+            var flags = reader.Number();
+            var sharing = (Sharing)(flags & ~StrictFlag);
             var count = reader.Count();
             if (count > MaxRecords || !Enum.IsDefined(sharing) || !PersistenceKeys.IsName(prefix)) return null;
             var records = new AppendRecord[count];
@@ -100,7 +125,10 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             }
 
             if (!reader.IsAtEnd || events > MaxEvents) return null;
-            return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records) { Sharing = sharing };
+            return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records)
+            {
+                Sharing = sharing, IsStrict = (flags & StrictFlag) != 0,
+            };
         }
         catch (InvalidDataException)
         {

@@ -59,8 +59,8 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             var record = sorted[i];
             var isFirst = i == 0 || CompareIds(sorted[i - 1], record) != 0;
             if (isFirst) head = ReadHead(record.Id);
-            if (head is null) _withNewIds.Add(record);
-            if (head > record.KnownHighest)
+            var leavesHole = batch.IsStrict && (head ?? 0) < record.KnownHighest;
+            if (head > record.KnownHighest || leavesHole)
             {
                 _refused[record.Number] = 1;
 
@@ -70,6 +70,7 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             }
 
             Invariant.Check(record.LastSequenceNr > record.KnownHighest, "a record that was read must advance its head");
+            if (head is null) _withNewIds.Add(record);
             head = record.LastSequenceNr;
             _accepted.Add(record);
             if (isFirst) _lastOfEachId.Add(record);
