@@ -15,6 +15,9 @@ internal sealed class GatewayCallContext(HttpContext http, string method, DateTi
     /// <summary>Counts a response that the service writes to the body itself.</summary>
     public Action<int>? RecordSent { get; set; }
 
+    /// <summary>Frames the messages of a stream, or is null if the server does that.</summary>
+    public ResponseChunks? Chunks { get; set; }
+
     protected override string MethodCore => method;
 
     protected override string HostCore => http.Request.Host.Value ?? "";

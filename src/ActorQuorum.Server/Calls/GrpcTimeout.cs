@@ -1,14 +1,35 @@
+using System.Diagnostics;
 using System.Globalization;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Calls;
 
-/// <summary>Parses the header <c>grpc-timeout</c>: at most eight digits and a unit.</summary>
+/// <summary>The header <c>grpc-timeout</c>: at most eight digits and a unit.</summary>
 internal static class GrpcTimeout
 {
     private const int DigitsLimit = 8;
+    private const int MaxCount = 99_999_999;
 
     // Longer timeouts are capped at this value, to stay within the range that .NET timers support.
     private static readonly TimeSpan s_max = TimeSpan.FromDays(40);
+
+    // The same error message as in Grpc.AspNetCore.
+    public static Status Exceeded => new(StatusCode.DeadlineExceeded, "Deadline Exceeded");
+
+    /// <summary>
+    /// Takes the time since a call's start off its header, because Grpc.AspNetCore starts its timer only when it gets the call. Returns
+    /// false if no time is left.
+    /// </summary>
+    public static bool TryReduce(IHeaderDictionary headers, long startedAt)
+    {
+        if (headers.GrpcTimeout.Count != 1 || !TryParse(headers.GrpcTimeout!, out var timeout)) return true;
+        var leftMilliseconds = (long)Math.Ceiling((timeout - Stopwatch.GetElapsedTime(startedAt)).TotalMilliseconds);
+        if (leftMilliseconds <= 0) return false;
+        if (leftMilliseconds <= MaxCount && leftMilliseconds < timeout.TotalMilliseconds)
+            headers.GrpcTimeout = string.Create(CultureInfo.InvariantCulture, $"{leftMilliseconds}m");
+        return true;
+    }
 
     public static bool TryParse(string text, out TimeSpan timeout)
     {

@@ -23,13 +23,16 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
     private int _valueEnd = NoValue;
     private bool _hasBegun;
 
+    /// <summary>The length of the text that <see cref="End"/> writes.</summary>
+    public int EndBytes => _scopes.Peek().Ending.Length;
+
     /// <summary>Writes about <paramref name="maxBytes"/> of text. The caller need not keep the fields in memory between calls.</summary>
     /// <param name="fields">Complete fields of the message. When they are done, the next call can pass further ones.</param>
     /// <param name="offset">Where the previous call for these fields has stopped. It is advanced.</param>
-    /// <param name="destination">Receives the text.</param>
+    /// <param name="destination">Receives the text. Null only measures it.</param>
     /// <param name="maxBytes">The length of text at which to stop.</param>
     /// <returns>The length of the text.</returns>
-    public int Write(ReadOnlySpan<byte> fields, ref int offset, IBufferWriter<byte> destination, int maxBytes)
+    public int Write(ReadOnlySpan<byte> fields, ref int offset, IBufferWriter<byte>? destination, int maxBytes)
     {
         (_text, _length) = (ArrayPool<byte>.Shared.Rent(maxBytes + SlackBytes), 0);
         if (!_hasBegun) Add("{");
@@ -41,10 +44,18 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
             while (offset == _scopes.Peek().End) Add(_scopes.Pop().Ending);
         }
 
-        destination.Write(_text.AsSpan(0, _length));
+        destination?.Write(_text.AsSpan(0, _length));
         ArrayPool<byte>.Shared.Return(_text);
         _text = [];
         return _length;
+    }
+
+    /// <summary>Returns the length of the text for complete fields, instead of writing it.</summary>
+    public long Measure(ReadOnlySpan<byte> fields)
+    {
+        var length = 0L;
+        for (var offset = 0; offset < fields.Length;) length += Write(fields, ref offset, destination: null, SlackBytes);
+        return length;
     }
 
     public void End(IBufferWriter<byte> destination) => Encoding.ASCII.GetBytes(_scopes.Peek().Ending, destination);

@@ -118,6 +118,9 @@ internal sealed class HostedApi : IDisposable
             context.Features.Set<IServiceProvidersFeature>(api);
             await api.HandleAsync(context);
 
+            // Kestrel sends the rest when the request ends. Middleware that wraps the body, such as UseHttpLogging, would drop it.
+            if (!context.WritesToKestrel()) await context.Response.BodyWriter.FlushAsync(CancellationToken.None);
+
             // Yield before returning to the host's middleware, which may block.
             // Blocking this thread would delay the other responses in the same batch (see AnswerBatches).
             await Task.Yield();

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
@@ -21,6 +22,8 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
     private const int MaxFreeLineBytes = 4 << 10;
 
     public WriteOptions? WriteOptions { get; set; }
+
+    public ResponseChunks? Chunks { get; } = ResponseChunks.For(response.HttpContext);
 
     public async Task WriteAsync(IMessage message)
     {
@@ -64,6 +67,12 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         await WriteAsync(line.WrittenMemory);
     }
 
+    public async Task CompleteAsync()
+    {
+        if (Chunks?.Complete() == true && !response.HttpContext.RequestAborted.IsCancellationRequested)
+            await clients.WriteAsync(response.HttpContext, rest: default);
+    }
+
     private async Task WriteAsync(ReadOnlyMemory<byte> line, MemoryReservation? memory = null)
     {
         if (!response.HasStarted)
@@ -71,6 +80,9 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
             response.ContentType = HttpReply.Json;
         }
 
-        await clients.WriteAsync(response.HttpContext, line, memory);
+        Chunks?.Begin(line.Length);
+        if (!await clients.WriteAsync(response.HttpContext, line, memory) || Chunks is null) return;
+        Chunks.End();
+        await clients.WriteAsync(response.HttpContext, rest: default);
     }
 }

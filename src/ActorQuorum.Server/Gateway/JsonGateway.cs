@@ -126,6 +126,9 @@ internal sealed class JsonGateway(
         try
         {
             exchange.Current = await ReadAsync(context, body, method, call.CancellationToken);
+
+            // On a busy machine, the timer can be late.
+            if (DateTime.UtcNow >= call.Deadline) throw ErrorTable.DeadlineExceeded.ToException();
             await method.CallAsync(exchange, exchange, call);
             return (StatusCode.OK, ToReply(exchange.Answer!));
         }
@@ -160,6 +163,7 @@ internal sealed class JsonGateway(
 
         var answers = new GatewayResponseWriter(context.Response, clients, budget, method.Tally);
         call.RecordSent = method.Tally.RecordSent;
+        call.Chunks = answers.Chunks;
         try
         {
             using var requests =
@@ -174,6 +178,10 @@ internal sealed class JsonGateway(
         {
             await answers.WriteErrorAsync(error.Status, error.GetReason());
             return error.StatusCode;
+        }
+        finally
+        {
+            await answers.CompleteAsync();
         }
     }
 

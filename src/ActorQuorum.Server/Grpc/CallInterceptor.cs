@@ -5,6 +5,7 @@ using ActorQuorum.Server.Http;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Grpc;
@@ -62,7 +63,7 @@ internal sealed class CallInterceptor(CallAccess access, StartupGate startup, Sl
         try
         {
             access.Check(null, context);
-            await continuation(requestStream, responseStream, context);
+            await continuation(new CancellableRequests<TRequest>(requestStream), responseStream, context);
             ThrowIfLeaderIsLost(context);
         }
         catch (RpcException refusal) when (early.Includes(refusal.Status))
@@ -105,9 +106,9 @@ internal sealed class CallInterceptor(CallAccess access, StartupGate startup, Sl
         }
 
         // A cancelled call can throw any exception, for example when it writes to a closed connection.
-        if (context.CancellationToken.IsCancellationRequested)
+        var http = context.GetHttpContext();
+        if (context.CancellationToken.IsCancellationRequested || http.RequestAborted.IsCancellationRequested)
         {
-            var http = context.GetHttpContext();
             return LeaderRequirement.IsLost(http) ? ErrorTable.NoLeader
                 : http.RequestAborted.IsCancellationRequested ? ErrorTable.Cancelled
                 : ErrorTable.DeadlineExceeded;
@@ -115,5 +116,23 @@ internal sealed class CallInterceptor(CallAccess access, StartupGate startup, Sl
 
         log.LogError(error, "{Method} failed with an internal error", context.Method);
         return ErrorTable.InternalError;
+    }
+
+    /// <summary>When a client resets its stream, Kestrel fails the read first, and cancels the call's token a moment later.</summary>
+    private sealed class CancellableRequests<T>(IAsyncStreamReader<T> requests) : IAsyncStreamReader<T>
+    {
+        public T Current => requests.Current;
+
+        public async Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            try
+            {
+                return await requests.MoveNext(cancellationToken);
+            }
+            catch (Exception error) when (error is ConnectionAbortedException or (IOException and not InvalidProtocolBufferException))
+            {
+                throw ErrorTable.Cancelled.ToException(error);
+            }
+        }
     }
 }

@@ -28,9 +28,6 @@ internal sealed class DirectCalls(
 {
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
-    // The same error message as in Grpc.AspNetCore.
-    private static readonly Status s_deadlineExceeded = new(StatusCode.DeadlineExceeded, "Deadline Exceeded");
-
     public async Task HandleAsync(HttpContext context, GrpcRoute route)
     {
         var (startedAt, body, aborted) = (Stopwatch.GetTimestamp(), context.Request.BodyReader, context.RequestAborted);
@@ -48,9 +45,17 @@ internal sealed class DirectCalls(
                 return;
             }
 
-            if (timeout > TimeSpan.Zero) (deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted)).CancelAfter(timeout);
+            if (timeout > TimeSpan.Zero)
+            {
+                deadline = CancellationTokenSource.CreateLinkedTokenSource(aborted);
+                deadline.CancelAfter(GetTimeLeft(timeout, startedAt));
+            }
+
             var cancellationToken = deadline?.Token ?? aborted;
             if (!read.Value.IsCompleted) ExpectEnd(body, await body.ReadAsync(cancellationToken));
+
+            // On a busy machine, the timer can be late.
+            if (deadline is not null) GetTimeLeft(timeout, startedAt);
             route.Tally.RecordReceived(message.Length - Command.PrefixBytes);
 
             var request = keys.Prepare(route.StoreKind!.Value, message, context, isJson: false);
@@ -86,6 +91,10 @@ internal sealed class DirectCalls(
             drain.EndShortCall();
         }
     }
+
+    /// <exception cref="RpcException">The deadline has passed.</exception>
+    private static TimeSpan GetTimeLeft(TimeSpan timeout, long startedAt) =>
+        timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : throw GrpcTimeout.Exceeded.ToException();
 
     private static void ExpectEnd(PipeReader body, in ReadResult read)
     {
@@ -140,7 +149,7 @@ internal sealed class DirectCalls(
     {
         if (error is QuorumException refusal) return ErrorTable.ToStatus(refusal.Error);
         if (aborted.IsCancellationRequested) return ErrorTable.Cancelled;
-        if (deadline is { IsCancellationRequested: true }) return s_deadlineExceeded;
+        if (deadline is { IsCancellationRequested: true }) return GrpcTimeout.Exceeded;
         log.LogError(error, "{Method} failed with an internal error", route.Method.FullName);
         return ErrorTable.InternalError;
     }

@@ -70,7 +70,11 @@ internal sealed class GrpcMiddleware(
             else if (isUnary)
             {
                 (takenBytes, refusal) = await limits.AdmitAsync(context.Request.BodyReader, context, context.RequestAborted);
-                if (refusal.StatusCode == StatusCode.OK) refusal = limits.AdmitUnpacked(context, ref takenBytes);
+                if (refusal.StatusCode == StatusCode.OK && RequestLimits.IsGzip(context))
+                {
+                    (var unpackedBytes, refusal) = await limits.AdmitUnpackedAsync(context.Request.BodyReader, context.RequestAborted);
+                    takenBytes += unpackedBytes;
+                }
             }
             else
             {
@@ -80,6 +84,8 @@ internal sealed class GrpcMiddleware(
 
             if ((!isUnary || route.IsLogin) && refusal.Equals(ErrorTable.TooManyRequests)) refusal = ErrorTable.TryAgain(refusal);
             if (isStarting && refusal.StatusCode == StatusCode.OK) refusal = await WaitForStartAsync(context, route);
+            if (refusal.StatusCode == StatusCode.OK && !GrpcTimeout.TryReduce(context.Request.Headers, startedAt))
+                refusal = GrpcTimeout.Exceeded;
             if (refusal.StatusCode != StatusCode.OK)
             {
                 Refuse(context.Response, refusal);

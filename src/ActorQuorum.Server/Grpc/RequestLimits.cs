@@ -59,17 +59,28 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         }
     }
 
-    /// <summary>Adds the memory that an admitted message can need when it is unpacked.</summary>
-    public Status AdmitUnpacked(HttpContext call, ref int takenBytes)
+    /// <summary>Like <see cref="AdmitAsync"/>, for the further memory that an admitted message takes when it is unpacked.</summary>
+    public async ValueTask<(int TakenBytes, Status Refusal)> AdmitUnpackedAsync(PipeReader body, CancellationToken cancellationToken)
     {
-        if (!IsGzip(call)) return Status.DefaultSuccess;
-        var sizeBytes = (int)Math.Min(messageLimitBytes, LimitedGzip.MaxRatio * FrameBytes(takenBytes));
-        if (!budget.TryTakeRequest(sizeBytes)) return HttpBody.GetRefusal(sizeBytes, budget);
-        takenBytes += sizeBytes;
-        return Status.DefaultSuccess;
+        var read = await body.ReadAsync(cancellationToken);
+        var bytes = read.Buffer;
+        try
+        {
+            if (bytes.FirstSpan[0] == 0) return (0, Status.DefaultSuccess);
+            var sizeBytes = new LimitedGzip(messageLimitBytes).Measure(bytes.Slice(FrameHeaderBytes));
+            return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, HttpBody.GetRefusal(sizeBytes, budget));
+        }
+        catch (RpcException refusal)
+        {
+            return (0, refusal.Status);
+        }
+        finally
+        {
+            body.AdvanceTo(bytes.Start, read.IsCompleted ? bytes.End : bytes.Start);
+        }
     }
 
-    private static bool IsGzip(HttpContext? call) => call is not null && call.Request.Headers.GrpcEncoding == LimitedGzip.Name;
+    public static bool IsGzip(HttpContext? call) => call is not null && call.Request.Headers.GrpcEncoding == LimitedGzip.Name;
 
     private static int FrameBytes(int takenBytes) => FrameHeaderBytes + takenBytes - MemoryBudget.CallBytes;
 

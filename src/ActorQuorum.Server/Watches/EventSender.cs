@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -38,14 +39,16 @@ internal sealed class EventSender(
             if (encoder.Suspects is { } suspects && !await TryCheckAsync(events, suspects)) return false;
             using var sizing = events.GetEnumerator();
             using var writing = events.GetEnumerator();
-            for (var hasMore = sizing.MoveNext() && writing.MoveNext(); hasMore;)
+            using var measuring = output.Gateway?.Chunks is null ? null : events.GetEnumerator();
+            for (var hasMore = sizing.MoveNext() && writing.MoveNext() && measuring?.MoveNext() != false; hasMore;)
             {
                 var (count, sizeBytes) = (0, 0L);
                 do (count, sizeBytes, hasMore) = (count + 1, sizeBytes + sizing.Current.SizeBytes, sizing.MoveNext());
                 while (hasMore && !(watch.WantsFragments && sizeBytes + sizing.Current.SizeBytes > options.FragmentBytes));
                 ThrowIfTooLarge(sizeBytes);
                 var answer = new WatchAnswer(header, watch.Id) { IsFragment = hasMore, LaterBytes = (int)sizeBytes };
-                if (!await TrySendAsync(answer, writing, count)) return false;
+                if (measuring is not null) answer = await TryMeasureJsonAsync(answer, measuring, count);
+                if (answer is null || !await TrySendAsync(answer, writing, count)) return false;
             }
 
             return true;
@@ -99,6 +102,34 @@ internal sealed class EventSender(
         return true;
     }
 
+    /// <summary>A chunk begins with its length, so its events are converted twice. Returns null if memory is short.</summary>
+    private async ValueTask<WatchAnswer?> TryMeasureJsonAsync(WatchAnswer answer, IEnumerator<WatchEvent> events, int count)
+    {
+        var json = new JsonTranscoder(WatchResponse.Descriptor);
+        var jsonBytes = json.Measure(answer.EncodeHead());
+        for (; count > 0; count -= _piece.Count)
+        {
+            TakePiece(events, count);
+            if (!await WaitForLoadAsync()) return null;
+            foreach (var field in _fields!) jsonBytes += json.Measure(field);
+            _fields = null;
+        }
+
+        return answer with { JsonBytes = jsonBytes + json.EndBytes };
+    }
+
+    /// <summary>Returns false instead of waiting for memory, unless a response has begun.</summary>
+    private async ValueTask<bool> WaitForLoadAsync()
+    {
+        while (!await TryLoadAsync())
+        {
+            if (!_hasBegun) return false;
+            await WaitForMemoryAsync();
+        }
+
+        return true;
+    }
+
     /// <summary>Sends one response, whose <paramref name="count"/> events begin with the current one.</summary>
     private async ValueTask<bool> TrySendAsync(WatchAnswer answer, IEnumerator<WatchEvent> events, int count)
     {
@@ -109,12 +140,7 @@ internal sealed class EventSender(
 
             // A compaction since the size was computed has removed previous versions.
             if (count == 0 && restBytes != 0) throw Compacted();
-            while (!await TryLoadAsync())
-            {
-                if (!_hasBegun) return false;
-                await WaitForMemoryAsync();
-            }
-
+            if (!await WaitForLoadAsync()) return false;
             _hasBegun = true;
             var isWhole = isFirst && count == 0 && sizeBytes <= output.PieceBytes && output.Gateway is null;
             if (isFirst) await output.WriteAsync(isWhole ? answer with { Events = _fields!, LaterBytes = 0 } : answer);

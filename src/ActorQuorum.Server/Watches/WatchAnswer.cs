@@ -31,6 +31,9 @@ internal sealed record WatchAnswer(AnswerHeader Header, long WatchId)
     /// <summary>The size of further events, which the caller writes after <see cref="Write"/>.</summary>
     public int LaterBytes { get; init; }
 
+    /// <summary>The length of the whole response as JSON. It is set only if the response is a chunk of HTTP/1.1.</summary>
+    public long JsonBytes { get; init; }
+
     public int SizeBytes
     {
         get

@@ -36,6 +36,10 @@ internal sealed class WatchOutput
 
     public bool IsFull => _unflushedBytes >= PieceBytes;
 
+    private static ReadOnlySpan<byte> JsonStart => "{\"result\":"u8;
+
+    private static ReadOnlySpan<byte> JsonEnd => "}\n"u8;
+
     /// <summary>Writes a small response. Several are flushed together.</summary>
     public async ValueTask SendAsync(WatchAnswer answer)
     {
@@ -54,7 +58,8 @@ internal sealed class WatchOutput
 
         Gateway.RecordSent?.Invoke(answer.SizeBytes);
         _json = new(WatchResponse.Descriptor);
-        _body.Write("{\"result\":"u8);
+        Gateway.Chunks?.Begin(JsonStart.Length + answer.JsonBytes + JsonEnd.Length);
+        _body.Write(JsonStart);
         Write(answer.EncodeHead());
         return Task.CompletedTask;
     }
@@ -83,7 +88,8 @@ internal sealed class WatchOutput
     {
         if (_json is null) return;
         _json.End(_body);
-        _body.Write("}\n"u8);
+        _body.Write(JsonEnd);
+        Gateway!.Chunks?.End();
         (_json, _unflushedBytes) = (null, _unflushedBytes + 1);
     }
 

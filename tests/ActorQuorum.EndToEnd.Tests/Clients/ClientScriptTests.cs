@@ -29,6 +29,17 @@ public sealed class ClientScriptTests(EtcdPair servers) : IClassFixture<EtcdPair
         await AssertSameOutputAsync("etcdctl", "/usr/bin/python3", "python3-etcd3.py");
     }
 
+    /// <summary>etcd 3.4 is no reference here: its live watch ends in this client after the value of 3,000 bytes.</summary>
+    [SkippableFact]
+    public async Task Python_etcd3gw_gets_events_of_any_size_live_and_from_an_old_revision()
+    {
+        Skip.IfNot(Directory.Exists("/usr/lib/python3/dist-packages/etcd3gw"), "python3-etcd3gw (Debian's package) is not installed.");
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        var file = Path.Combine(AppContext.BaseDirectory, "Clients", "python3-etcd3gw.py");
+
+        await CliProcess.StartProgram("env", $"ENDPOINT={servers.Addresses.Ours}", "/usr/bin/python3", file).ShouldSucceedAsync();
+    }
+
     private async Task AssertSameOutputAsync(string client, string interpreter, string script)
     {
         Skip.If(CliProcess.Find(client) is null, $"{client} is not installed.");

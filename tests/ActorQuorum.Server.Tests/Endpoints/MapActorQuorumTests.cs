@@ -7,9 +7,11 @@ using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
 using Grpc.Health.V1;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.HttpLogging;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Tests.Endpoints;
@@ -43,6 +45,19 @@ public sealed class MapActorQuorumTests
 
         var members = (await program.Grpc.CallAsync(ServerRig.MemberList, new MemberListRequest())).Read(MemberListResponse.Parser);
         members.Members.ShouldHaveSingleItem().ClientURLs.ShouldBe(["http://127.0.0.1:2391"]);
+    }
+
+    [Fact]
+    public async Task Middleware_that_logs_the_bodies_gets_whole_answers()
+    {
+        await using var program = await WebProgram.StartAsync(
+            app => app.UseHttpLogging(),
+            services: services => services.AddHttpLogging(logging => logging.LoggingFields = HttpLoggingFields.All),
+            log: LoggerFactory.Create(logging => logging.AddProvider(new EnabledLog())));
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
+
+        (await program.Grpc.CallAsync(ServerRig.Put, put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
+        (await program.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Body.ShouldContain("dg==");
     }
 
     [Fact]
@@ -165,6 +180,25 @@ public sealed class MapActorQuorumTests
             if (options is not null) builder.Services.AddActorQuorum(options);
             using var app = (IDisposable)builder.Build();
             return Should.Throw<InvalidOperationException>(() => ((WebApplication)app).MapActorQuorum());
+        }
+    }
+
+    /// <summary>The middleware wraps a body only if its log is enabled.</summary>
+    private sealed class EnabledLog : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public IDisposable? BeginScope<T>(T state)
+            where T : notnull => null;
+
+        public void Log<T>(LogLevel logLevel, EventId eventId, T state, Exception? exception, Func<T, Exception?, string> formatter)
+        {
+        }
+
+        public void Dispose()
+        {
         }
     }
 }
