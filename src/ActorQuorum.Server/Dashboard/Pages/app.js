@@ -1,4 +1,5 @@
 // Routes by the URL fragment: #/keys?prefix=a opens keys/keys.js with the parameter prefix=a.
+import {readAddress} from './address.js';
 import {logOut, user} from './api.js';
 import {element, fill} from './dom.js';
 
@@ -14,25 +15,9 @@ const main = document.getElementById('main');
 let close = null;
 let opened = 0;
 
-/** Opens a page: go('keys', {prefix: 'a'}). Parameters that are null or empty are left out. */
-export function go(route, parameters) {
-  location.hash = formatHash(route, parameters);
-}
-
-/** Updates the parameters in the URL without reloading the page. */
-export function keepAddress(parameters) {
-  history.replaceState(null, '', formatHash(read().route, parameters));
-}
-
-function formatHash(route, parameters) {
-  const given = Object.entries(parameters ?? {}).filter(([, value]) => value !== null && value !== undefined && value !== '');
-  const query = new URLSearchParams(given).toString();
-  return `#/${route}${query && `?${query}`}`;
-}
-
 function read() {
-  const [route, query] = location.hash.replace(/^#\/?/, '').split(/\?(.*)/s);
-  return {route: route in pages ? route : '', parameters: new URLSearchParams(query ?? '')};
+  const {route, parameters} = readAddress();
+  return {route: route in pages ? route : '', parameters};
 }
 
 async function show() {

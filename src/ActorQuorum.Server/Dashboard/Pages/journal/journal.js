@@ -1,5 +1,5 @@
 // Shows the persistence ids and the events of Akka.Persistence. It changes nothing.
-import {go} from '../app.js';
+import {go} from '../address.js';
 import {element, fill} from '../dom.js';
 import {isDenied, retryAfter} from '../errors.js';
 import {fromParameter, toParameter} from '../keys/names.js';

@@ -1,5 +1,5 @@
 // The key browser: a live list of the folders and keys under a prefix, and a side panel for the selected key.
-import {keepAddress} from '../app.js';
+import {keepAddress} from '../address.js';
 import {element, fill} from '../dom.js';
 import {createKey} from './editing.js';
 import {isDenied, retryAfter} from '../errors.js';

@@ -1,6 +1,6 @@
 // Replays a recorded simulator run. #/replay?seed=7&nodes=3 fetches the recording from `aq simulate --view`, and
 // #/replay?lesson=crash plays a built-in one.
-import {go, keepAddress} from '../app.js';
+import {go, keepAddress} from '../address.js';
 import {element, fill} from '../dom.js';
 import {formatSeconds, createTimeline} from './timeline.js';
 import {showRun} from './view.js';
