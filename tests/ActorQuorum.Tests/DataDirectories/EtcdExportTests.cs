@@ -4,6 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Journals;
 using Google.Protobuf;
@@ -51,6 +52,20 @@ public sealed class EtcdExportTests : IDisposable
         Export(rig.Disk.Store, out var imported).ShouldHaveSingleItem().ShouldStartWith("The history begins at revision 2");
 
         (imported.Compacted, imported.Revision).ShouldBe((2, 3));
+    }
+
+    [Fact]
+    public void A_lease_has_no_remaining_time_which_etcd_would_use_for_each_renewal()
+    {
+        var rig = IndexRig.Create();
+        rig.Apply(LeaseRequests.Grant(7, 30));
+        rig.Apply(LeaseRequests.RecordTimes([new(7, 3000)]));
+        rig.Store.View.Keys.Leases.All.ShouldHaveSingleItem().RemainingMilliseconds.ShouldBe(3000);
+
+        Export(rig.Store, out var imported);
+
+        var lease = imported.View.Keys.Leases.All.ShouldHaveSingleItem();
+        (lease.TtlSeconds, lease.RemainingMilliseconds).ShouldBe((30, 0));
     }
 
     /// <summary>The sort has so little memory that it merges its files in two levels.</summary>

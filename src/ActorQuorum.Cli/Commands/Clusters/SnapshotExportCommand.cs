@@ -13,6 +13,7 @@ namespace ActorQuorum.Cli.Commands.Clusters;
 internal static class SnapshotExportCommand
 {
     private const int MemoryBytes = 16 << 20;
+    private const string LockName = "export.lock";
 
     public static Command Build()
     {
@@ -40,8 +41,6 @@ internal static class SnapshotExportCommand
     {
         var scratch = $"{path}.part";
         if (Path.Exists(path)) throw new CommandFailedException(ExitCode.Usage, $"{path} already exists. Choose a new file.");
-        if (Path.Exists(scratch))
-            throw new CommandFailedException(ExitCode.Usage, $"{scratch} already exists. Delete it, unless another export is running.");
         using var file = SnapshotSummary.Open(source);
         if (BoltHeader.IsPresent(file)) throw new CommandFailedException(ExitCode.Usage, $"{source} is already a snapshot of etcd.");
         Dictionary<string, string> passwords = [];
@@ -51,7 +50,7 @@ internal static class SnapshotExportCommand
                 throw new CommandFailedException(ExitCode.Usage, $"the password is missing: pass --password {name}:PASSWORD.");
         }
 
-        new LocalFileSystem().CreateDirectory(scratch);
+        var claim = Claim(scratch);
         try
         {
             using var backup = BackupFile.Read(
@@ -62,8 +61,39 @@ internal static class SnapshotExportCommand
         }
         finally
         {
+            Clear(scratch);
+            claim.Dispose();
             Directory.Delete(scratch, recursive: true);
         }
+    }
+
+    /// <summary>Creates and locks the folder for the temporary files. It takes over the folder of an export that was killed.</summary>
+    private static FileStream Claim(string scratch)
+    {
+        var lockPath = Path.Combine(scratch, LockName);
+        var isForeign = Directory.Exists(scratch) && Directory.EnumerateFileSystemEntries(scratch).Any() && !File.Exists(lockPath);
+        if (isForeign || File.Exists(scratch))
+            throw new CommandFailedException(ExitCode.Usage, $"{scratch} already exists. Delete it, unless another export is running.");
+        new LocalFileSystem().CreateDirectory(scratch);
+        FileStream claim;
+        try
+        {
+            claim = PrivateFiles.Open(lockPath, FileMode.OpenOrCreate, FileShare.None);
+        }
+        catch (IOException e)
+        {
+            throw new CommandFailedException(ExitCode.Failed, $"{e.Message} Check that no other export is writing this file.", e);
+        }
+
+        Clear(scratch);
+        return claim;
+    }
+
+    /// <summary>The lock stays, because it shows that the folder belongs to an export.</summary>
+    private static void Clear(string scratch)
+    {
+        foreach (var folder in Directory.GetDirectories(scratch)) Directory.Delete(folder, recursive: true);
+        foreach (var file in Directory.GetFiles(scratch).Where(file => Path.GetFileName(file) != LockName)) File.Delete(file);
     }
 
     private static void Write(BackupFile backup, string path, string scratch, Dictionary<string, string> passwords)

@@ -38,10 +38,10 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
     {
         var bolt = new BoltBuilder(output);
         AddUsers(bolt);
-        AddSorted(bolt, "lease", view.Keys.Leases.All.Select(lease => new BoltEntry(Number(lease.Id), new EtcdLease
-        {
-            Id = lease.Id, TtlSeconds = lease.TtlSeconds, RemainingSeconds = (lease.RemainingMilliseconds + 999) / 1000,
-        }.ToByteArray())));
+
+        // Without its lease checkpoints, etcd never clears a remaining time, and each renewal would extend the lease only by that.
+        AddSorted(bolt, "lease", view.Keys.Leases.All.Select(lease =>
+            new BoltEntry(Number(lease.Id), new EtcdLease { Id = lease.Id, TtlSeconds = lease.TtlSeconds }.ToByteArray())));
         string[] marks = Compacted > 0 ? ["finishedCompactRev", "scheduledCompactRev"] : [];
         AddSorted(bolt, "meta", marks.Select(name => new BoltEntry(Text(name), Revision(Compacted, 0))));
         foreach (var name in (string[])["alarm", "cluster", "members", "members_removed"]) bolt.AddBucket(name, []);
