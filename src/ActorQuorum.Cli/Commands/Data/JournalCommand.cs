@@ -100,6 +100,12 @@ internal static class JournalCommand
         {
             (char Kind, string Name)[] parts = [('e', "events"), ('s', "snapshots"), ('a', "index keys"), ('t', "tag keys"), ('n', "ids")];
             var (only, rows) = (parsed.GetValue(id), new List<(string Name, long Count, long Bytes)>());
+            if (only is not null && await journal.Browser.SummarizeAsync(only) is { Highest: 0, Snapshots: 0 })
+            {
+                throw new CommandFailedException(
+                    ExitCode.Failed, $"'{EventOutput.Name(only)}' has no events and no snapshots. Try: aq journal list");
+            }
+
             foreach (var (kind, name) in only is null ? parts : parts[..2])
             {
                 var (count, bytes) = await journal.Browser.MeasureAsync(kind, only is null ? default : KeyName.Of(only));

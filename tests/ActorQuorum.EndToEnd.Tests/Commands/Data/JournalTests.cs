@@ -22,6 +22,7 @@ public sealed class JournalTests(OneNode one) : IClassFixture<OneNode>
         (await RunAsync("journal list -o table")).ShouldMatch(@"^a +highest 2, writes 1, snapshots 0\nb\S+ +highest 1, ");
         (await RunAsync("journal show a --last 1")).ShouldBe("""a #2  2026-01-01T00:00:00.0000000Z  [red]  {"n":12345678901234567890}""");
         (await RunAsync("journal sizes -o simple")).ShouldMatch(@"^events, 3, \d{3}\nsnapshots, 0, 0\nindex keys, 1, ");
+        (await CliProcess.RunAsync("journal", "sizes", "nobody", "--endpoints", Address)).Errors.ShouldContain("'nobody' has no events");
         var file = Path.Combine(folder.Path, "events");
         await RunAsync("journal export", file);
         var lines = File.ReadLines(file).Select(line => JsonNode.Parse(line)!).ToList();
