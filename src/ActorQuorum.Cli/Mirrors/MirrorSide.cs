@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
@@ -8,56 +9,108 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Mirrors;
 
 /// <summary>One cluster of a mirror: etcd or ActorQuorum. All calls are safe to repeat, and are repeated until the timeout.</summary>
-internal sealed class MirrorSide(string option, EndpointGroup endpoints, TimeSpan timeout, CancellationToken stop) : IDisposable
+/// <param name="option">The option that names it.</param>
+/// <param name="endpoints">Its addresses.</param>
+/// <param name="pages">The same addresses, which refuse an answer above <see cref="MaxPageBytes"/> before they receive it.</param>
+/// <param name="timeout">How long a call is repeated.</param>
+/// <param name="stop">Ends all calls.</param>
+internal sealed class MirrorSide(string option, EndpointGroup endpoints, EndpointGroup pages, TimeSpan timeout, CancellationToken stop)
+    : IDisposable
 {
-    private const int MaxPageKeys = 8192;
-    private const int PageBytes = 4 << 20;
+    public const int MaxPageBytes = 16 << 20;
+
+    /// <summary>etcd's API limits only the number of keys, and the server builds even a page that is refused.</summary>
+    private const int MaxPageKeys = 1024;
+
+    private const int PageBytes = 2 << 20;
     private const int MaxBatchKeys = 128;
     private const int MaxBatchBytes = 512 << 10;
+    private const int ShownKeyLength = 200;
 
     private static readonly ByteString s_zero = ByteString.CopyFrom(0);
+
+    /// <summary>The cluster and its revision if only the mirror has written since <see cref="TakeOverAsync"/>.</summary>
+    private (ulong ClusterId, long Revision) _expected;
 
     public static RequestOp Put(KeyValue pair) => new() { RequestPut = new() { Key = pair.Key, Value = pair.Value } };
 
     public static RequestOp Delete(ByteString key) => new() { RequestDeleteRange = new() { Key = key } };
 
-    public async Task<ResponseHeader> ReadHeaderAsync() =>
-        (await CallAsync((node, options) => node.KV.RangeAsync(new() { Key = s_zero, CountOnly = true }, options))).Header;
+    public static string NameKey(RequestOp change) =>
+        PairTable.Text(change.RequestPut?.Key ?? change.RequestDeleteRange.Key, ShownKeyLength);
+
+    public async Task<ResponseHeader> ReadHeaderAsync() => (await RangeAsync(new() { Key = s_zero, CountOnly = true })).Header;
+
+    public Task<RangeResponse> CountAsync() => RangeAsync(new() { Key = s_zero, RangeEnd = s_zero, CountOnly = true });
+
+    /// <summary>After a compaction, only a key that has not changed since can tell.</summary>
+    public async Task<bool> ContradictsAsync(Witness witness)
+    {
+        if ((await ReadHeaderAsync()).Revision < witness.Revision) return true;
+        try
+        {
+            return (await RangeAsync(new() { Key = witness.Key, Revision = witness.Revision })).Kvs is not [var then]
+                || Witness.Of(then) != witness;
+        }
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Status.StatusCode: StatusCode.OutOfRange })
+        {
+            return (await RangeAsync(new() { Key = witness.Key })).Kvs is [var now]
+                && now.ModRevision <= witness.Revision && Witness.Of(now) != witness;
+        }
+    }
 
     /// <summary>Lists all keys in order. With revision zero, each page is the newest.</summary>
-    public async IAsyncEnumerable<KeyValue> ReadAsync(long revision = 0)
+    public async IAsyncEnumerable<KeyValue> ReadAsync(long revision = 0, bool keysOnly = false)
     {
-        var request = new RangeRequest { Key = s_zero, RangeEnd = s_zero, Revision = revision, Limit = 8 };
+        var request = new RangeRequest { Key = s_zero, RangeEnd = s_zero, Revision = revision, Limit = 8, KeysOnly = keysOnly };
         while (true)
         {
             var page = await ReadPageAsync(request);
             foreach (var pair in page.Kvs) yield return pair;
             if (!page.More) yield break;
             request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
-            request.Limit = Math.Clamp(request.Limit * PageBytes / page.CalculateSize(), 1, Math.Min(MaxPageKeys, 2 * request.Limit));
+            var largestBytes = page.Kvs.Max(pair => pair.CalculateSize());
+            request.Limit = Math.Clamp(PageBytes / largestBytes, 1, Math.Min(MaxPageKeys, 2 * request.Limit));
         }
     }
 
+    /// <summary>The watch ends when its connection breaks. Fragments keep the answers small.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(long from, CancellationToken cancellationToken) =>
-        new ResumedWatch(endpoints, timeout).ReadAsync(new() { Key = s_zero, RangeEnd = s_zero, StartRevision = from }, cancellationToken);
+        new ResumedWatch(endpoints, timeout: TimeSpan.MinValue)
+            .ReadAsync(new() { Key = s_zero, RangeEnd = s_zero, StartRevision = from, Fragment = true }, cancellationToken);
+
+    public async Task TakeOverAsync()
+    {
+        var header = await ReadHeaderAsync();
+        if (_expected.ClusterId != 0 && header.ClusterId != _expected.ClusterId)
+            throw new CommandFailedException(ExitCode.Failed, $"{option} is another cluster now. Use an empty target and a new --state.");
+        _expected = (header.ClusterId, header.Revision);
+    }
+
+    /// <summary>A write that was repeated can count too.</summary>
+    public async Task<bool> HasOtherWritesAsync() =>
+        await ReadHeaderAsync() is var header && (header.ClusterId, header.Revision) != _expected;
 
     /// <summary>Applies changes of different keys, and returns their number.</summary>
-    public async Task<long> WriteAsync(IAsyncEnumerable<RequestOp> changes)
+    /// <param name="changes">The changes.</param>
+    /// <param name="beforeBatch">Runs before each transaction.</param>
+    public async Task<long> WriteAsync(IAsyncEnumerable<RequestOp> changes, Action? beforeBatch = null)
     {
         var (batch, sizeBytes, count) = (new TxnRequest(), 0, 0L);
         await foreach (var change in changes)
         {
-            if (batch.Success.Count == MaxBatchKeys || sizeBytes + change.CalculateSize() > MaxBatchBytes) await SendAsync();
+            if (batch.Success.Count == MaxBatchKeys || sizeBytes + change.CalculateSize() > MaxBatchBytes) await SendBatchAsync();
             batch.Success.Add(change);
             (sizeBytes, count) = (sizeBytes + change.CalculateSize(), count + 1);
         }
 
-        await SendAsync();
+        await SendBatchAsync();
         return count;
 
-        async Task SendAsync()
+        async Task SendBatchAsync()
         {
-            if (batch.Success.Count > 0) await CallAsync((node, options) => node.KV.TxnAsync(batch, options));
+            beforeBatch?.Invoke();
+            if (batch.Success.Count > 0) await SendAsync(batch);
             (batch, sizeBytes) = (new(), 0);
         }
     }
@@ -72,40 +125,72 @@ internal sealed class MirrorSide(string option, EndpointGroup endpoints, TimeSpa
     public async Task GrantAsync(long id, long ttlSeconds)
     {
         // An interrupted run may have granted it.
-        if (await ReadTtlAsync(id) == ttlSeconds) await CallAsync((node, options) => EtcdMethods.KeepAlive(node.Calls, id, options));
-        else await CallAsync((node, options) => node.Lease.LeaseGrantAsync(new() { ID = id, TTL = ttlSeconds }, options));
+        if (await TryRenewAsync(id)) return;
+        await CallAsync((node, options) => node.Lease.LeaseGrantAsync(new() { ID = id, TTL = ttlSeconds }, options));
     }
 
+    /// <summary>Returns false if the lease does not exist.</summary>
+    public async Task<bool> TryRenewAsync(long id) =>
+        (await CallAsync((node, options) => EtcdMethods.KeepAlive(node.Calls, id, options))).TTL > 0;
+
     public CommandFailedException Explain(CallFailedException failure) => failure.Failure == CallFailure.NoQuorum
-        ? new(ExitCode.NoQuorum, $"{option} does not answer: {failure.Message}. Run the same command again to continue.", failure)
+        ? new(
+            ExitCode.NoQuorum,
+            $"{option} does not answer: {failure.Message}. Run the same command again to continue."
+            + (option == "--from" ? " If the source is lost for good, add --finish --without-source." : ""),
+            failure)
         : new(
             ExitCode.Failed,
             $"{option} {failure.Address}: {failure.Message}.{(failure.Message == EtcdClient.NoUserMessage ? $" Add {option}-user." : "")}",
             failure);
 
-    public void Dispose() => endpoints.Dispose();
-
-    private async Task<RangeResponse> ReadPageAsync(RangeRequest request)
+    public void Dispose()
     {
-        for (; ; request.Limit = (request.Limit + 15) / 16)
-        {
-            try
-            {
-                return await CallAsync((node, options) => node.KV.RangeAsync(request, options));
-            }
-            catch (CommandFailedException e) when (
-                request.Limit > 1 && e.InnerException is CallFailedException { Status.StatusCode: StatusCode.ResourceExhausted })
-            {
-                // These values are much larger than those of the last page.
-            }
-        }
+        endpoints.Dispose();
+        pages.Dispose();
     }
 
-    private async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
+    private Task<RangeResponse> RangeAsync(RangeRequest request) => CallAsync((node, options) => node.KV.RangeAsync(request, options));
+
+    private async Task SendAsync(TxnRequest batch)
     {
         try
         {
-            return await endpoints.CallAsync(start, isWrite: false, timeout, stop);
+            var answer = await CallAsync((node, options) => node.KV.TxnAsync(batch, options));
+            if (answer.Responses.Any(next => next.ResponseDeleteRange is not { Deleted: 0 })) _expected.Revision++;
+        }
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Refused })
+        {
+            var more = batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "";
+            throw new CommandFailedException(ExitCode.Failed, $"cannot write the key '{NameKey(batch.Success[0])}'{more}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Large values can follow small ones. Servers refuse such a page in many ways, or take too long for it.</summary>
+    private async Task<RangeResponse> ReadPageAsync(RangeRequest request)
+    {
+        while (request.Limit > 1)
+        {
+            try
+            {
+                return await CallAsync((node, options) => node.KV.RangeAsync(request, options), pages);
+            }
+            catch (CommandFailedException)
+            {
+                // This fails too if the cluster is down.
+                await ReadHeaderAsync();
+                request.Limit = Math.Max(1, Math.Min(request.Limit / 2, 8));
+            }
+        }
+
+        return await RangeAsync(request);
+    }
+
+    private async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, EndpointGroup? group = null)
+    {
+        try
+        {
+            return await (group ?? endpoints).CallAsync(start, isWrite: false, timeout, stop);
         }
         catch (CallFailedException failure)
         {

@@ -1,57 +1,79 @@
+using System.Buffers.Binary;
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;
 
+/// <summary>A version of a key that the mirror has copied. A source that has another one in its place has another history.</summary>
+internal sealed record Witness(ByteString Key, long Revision, ulong Digest)
+{
+    /// <summary>A longer key would not fit into the state file.</summary>
+    public const int MaxKeyBytes = 256;
+
+    public static Witness Of(KeyValue pair) =>
+        new(pair.Key, pair.ModRevision, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(pair.ToByteArray())));
+}
+
 /// <summary>
-/// The file that lets a mirror continue, and proves that the target's keys are its own. It has one line: the ids of both clusters, the
-/// source's revision that the target has reached, and <see cref="EndedAt"/>. An older revision is safe, because changes can be repeated.
+/// The file that proves that the target's keys are the mirror's own. It has one line: the ids of both clusters, the source's revision that
+/// the target has reached, <see cref="EndedAt"/>, and any <see cref="Witness"/>. The line fits into one sector, so it is never torn.
 /// </summary>
 internal sealed class MirrorState : IDisposable
 {
-    private const int MaxBytes = 256;
+    private const int LineBytes = 512;
 
     private readonly FileStream _file;
-    private readonly string _clusters;
 
-    public MirrorState(string path, ulong source, ulong target)
+    /// <param name="path">The file.</param>
+    /// <param name="target">The id of the target cluster.</param>
+    public MirrorState(string path, ulong target)
     {
         _file = new(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
-        _clusters = $"mirror {source:x16} {target:x16} ";
+        Path = path;
+        Target = target;
         if (IsNew) return;
         using var reader = new StreamReader(_file, leaveOpen: true);
-        var line = _file.Length <= MaxBytes ? reader.ReadToEnd().Trim() : "";
-        if (!line.StartsWith(_clusters, StringComparison.Ordinal)
-            || line[_clusters.Length..].Split(' ') is not [var reached, var ended]
-            || !long.TryParse(reached, CultureInfo.InvariantCulture, out var revision)
-            || !long.TryParse(ended, CultureInfo.InvariantCulture, out var endedAt))
-        {
-            _file.Dispose();
-            throw new CommandFailedException(
-                ExitCode.Usage, $"{path} is not from a mirror of these clusters in this direction. Check --from, --to and --state.");
-        }
-
-        (Revision, IsComplete, EndedAt) = (revision > 0 ? revision : -revision, revision > 0, endedAt);
+        var words = _file.Length <= 4 * LineBytes ? reader.ReadToEnd().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) : [];
+        if (TryRead(words)) return;
+        _file.Dispose();
+        throw new CommandFailedException(
+            ExitCode.Usage, $"{path} is not from a mirror of these clusters in this direction. Check --from, --to and --state.");
     }
+
+    public string Path { get; }
 
     public bool IsNew => _file.Length == 0;
 
+    /// <summary>The id of the source cluster. Set it before the first <see cref="Save"/>.</summary>
+    public ulong Source { get; set; }
+
+    public ulong Target { get; }
+
     public long Revision { get; private set; }
 
-    /// <summary>False until a comparison of all keys is complete. The file then has a minus before the revision.</summary>
+    /// <summary>False while a comparison of all keys is under way. The file then has a minus before the revision.</summary>
     public bool IsComplete { get; private set; }
 
-    /// <summary>The target's revision when the mirror was finished, or zero. Later changes there are not the mirror's.</summary>
+    /// <summary>The target's revision when the mirror was finished, or zero. The target then belongs to its clients.</summary>
     public long EndedAt { get; private set; }
+
+    public Witness? Witness { get; set; }
 
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
     {
+        var line = $"mirror {Source:x16} {Target:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
+        if (Witness is { } witness) line += $" {witness.Key.ToBase64()} {witness.Revision:x} {witness.Digest:x}";
         _file.Position = 0;
-        _file.Write(Encoding.ASCII.GetBytes($"{_clusters}{(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}\n"));
-        _file.SetLength(_file.Position);
+        _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
+        _file.SetLength(LineBytes);
         if (!isComplete) _file.Flush(flushToDisk: true);
-        (Revision, IsComplete, EndedAt) = (revision, isComplete, endedAt);
+        Revision = revision;
+        IsComplete = isComplete;
+        EndedAt = endedAt;
     }
 
     public void Dispose()
@@ -59,5 +81,26 @@ internal sealed class MirrorState : IDisposable
         var isEmpty = IsNew;
         _file.Dispose();
         if (isEmpty) File.Delete(_file.Name);
+    }
+
+    private static ulong ReadHex(string word) => ulong.Parse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    private bool TryRead(string[] words)
+    {
+        if (words is not ["mirror", var source, var target, var reached, var ended, .. { Length: 0 or 3 } rest]) return false;
+        try
+        {
+            Source = ReadHex(source);
+            Revision = long.Parse(reached.TrimStart('-'), CultureInfo.InvariantCulture);
+            IsComplete = reached.StartsWith('+');
+            EndedAt = long.Parse(ended, CultureInfo.InvariantCulture);
+            if (rest is [var key, var revision, var digest])
+                Witness = new(ByteString.FromBase64(key), (long)ReadHex(revision), ReadHex(digest));
+            return ReadHex(target) == Target;
+        }
+        catch (Exception e) when (e is FormatException or OverflowException)
+        {
+            return false;
+        }
     }
 }

@@ -40,7 +40,7 @@ internal sealed class Endpoint : IDisposable
     private long _failedAt;
 
     /// <summary>If <paramref name="tls"/> is null, TLS is used only for an https:// address.</summary>
-    public Endpoint(string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null)
+    public Endpoint(string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null, int? maxAnswerBytes = null)
     {
         _names = names ?? TlsSettingNames.Default;
         Address = address;
@@ -64,8 +64,8 @@ internal sealed class Endpoint : IDisposable
             HttpHandler = (HttpMessageHandler?)loginHandler ?? sockets,
             DisposeHttpClient = true,
 
-            // No limit: by the time a large response arrives, the server has already executed the request.
-            MaxReceiveMessageSize = null,
+            // No limit by default: by the time a large response arrives, the server has already executed the request.
+            MaxReceiveMessageSize = maxAnswerBytes,
         });
         Calls = _channel.CreateCallInvoker();
         if (loginHandler is not null) loginHandler.Calls = Calls;

@@ -21,20 +21,27 @@ internal static class MirrorCommand
         var (from, to) = (new SideOptions(command, "--from", "source"), new SideOptions(command, "--to", "target"));
         var file = Add(command, "--state", "FILE", "The file that records the progress [default: mirror.state].");
         var finish = new Option<bool>("--finish") { Description = "Copy the rest, verify both sides, add the leases, and end the mirror." };
+        var alone = new Option<bool>("--without-source")
+        {
+            Description = "With --finish: end the mirror with the keys that the target has, because the source is lost.",
+        };
         var timeout = new DurationOption("--timeout", "How long to keep trying a cluster", TimeSpan.FromMinutes(1));
         command.Add(finish);
+        command.Add(alone);
         command.Add(timeout);
         command.SetAction(async (parsed, stop) =>
         {
+            if (parsed.GetValue(alone) && !parsed.GetValue(finish))
+                throw new CommandFailedException(ExitCode.Usage, "--without-source needs --finish.");
             using var source = from.Connect(parsed, timeout.GetValue(parsed), stop);
             using var target = to.Connect(parsed, timeout.GetValue(parsed), stop);
             try
             {
-                var (sourceId, targetId) = ((await source.ReadHeaderAsync()).ClusterId, (await target.ReadHeaderAsync()).ClusterId);
-                if (sourceId == targetId) throw new CommandFailedException(ExitCode.Usage, "--from and --to have the same cluster id.");
-                using var state = new MirrorState(parsed.GetValue(file) is [_, ..] path ? path : "mirror.state", sourceId, targetId);
-                var mirror = new Mirror(source, target, state);
-                await (parsed.GetValue(finish) ? mirror.FinishAsync() : mirror.FollowAsync(stop));
+                var path = parsed.GetValue(file) is [_, ..] given ? given : "mirror.state";
+                using var state = new MirrorState(path, (await target.ReadHeaderAsync()).ClusterId);
+                if (state.EndedAt != 0) ReportEnded(state, parsed.GetValue(finish));
+                else if (parsed.GetValue(alone)) await FinishWithoutSourceAsync(target, state);
+                else await RunAsync(source, target, state, parsed.GetValue(finish), stop);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
@@ -48,6 +55,42 @@ internal static class MirrorCommand
             return ExitCode.Ok;
         });
         return command;
+    }
+
+    /// <summary>A supervisor can start the mirror again at any time, so this never writes to the target.</summary>
+    private static void ReportEnded(MirrorState state, bool finishes)
+    {
+        var text = $"this mirror has finished at revision {state.Revision} of the source, and leaves the target to its clients. "
+            + "It copies no later changes. To mirror again, use an empty target and a new --state.";
+        if (!finishes) throw new CommandFailedException(ExitCode.Failed, text);
+        Console.WriteLine($"Nothing to do: {text}");
+    }
+
+    private static async Task FinishWithoutSourceAsync(MirrorSide target, MirrorState state)
+    {
+        if (state.IsNew) throw new CommandFailedException(ExitCode.Usage, $"{state.Path} is missing. Pass the --state of the mirror.");
+        using var notes = new LeaseNotes($"{state.Path}.leases");
+        await new MirrorFinish(target, state, notes).FinishWithoutSourceAsync();
+    }
+
+    private static async Task RunAsync(MirrorSide source, MirrorSide target, MirrorState state, bool finishes, CancellationToken stop)
+    {
+        if (state.IsNew)
+        {
+            state.Source = (await source.ReadHeaderAsync()).ClusterId;
+            if (state.Source == state.Target) throw new CommandFailedException(ExitCode.Usage, "--from and --to have the same cluster id.");
+            if (await target.ReadAsync(keysOnly: true).AnyAsync(stop))
+            {
+                throw new CommandFailedException(
+                    ExitCode.Failed,
+                    "the target has keys, which a mirror would delete. Use an empty cluster, or the --state of its mirror.");
+            }
+        }
+
+        using var notes = new LeaseNotes($"{state.Path}.leases");
+        var copier = new KeyCopier(source, target, state, notes);
+        if (finishes) await new MirrorFinish(target, state, notes).FinishAsync(source, copier);
+        else await new MirrorFollower(source, target, state, copier).FollowAsync(stop);
     }
 
     private static Option<string?> Add(Command command, string name, string value, string description, bool isRequired = false)
@@ -74,8 +117,10 @@ internal static class MirrorCommand
                 var addresses = EndpointList.Parse(name, parsed.GetValue(_endpoints)!, error => throw new ArgumentException(error));
                 var tls = TlsClient.Read(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key), names);
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
-                Endpoint[] endpoints = [.. addresses.Select(address => new Endpoint(address, login, tls, names))];
-                return new(name, new(endpoints, login is not null), timeout, stop);
+                return new(name, Open(maxAnswerBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
+
+                EndpointGroup Open(int? maxAnswerBytes) =>
+                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxAnswerBytes))], login is not null);
             }
             catch (ArgumentException e)
             {

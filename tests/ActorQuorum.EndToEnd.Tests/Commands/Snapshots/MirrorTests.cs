@@ -32,7 +32,7 @@ public sealed class MirrorTests
         await using (var second = CliProcess.Start(mirror))
         {
             await second.WaitForOutputAsync("At revision 304 ");
-            second.Output.ShouldMatch("(?s)after revision 302.*changed 2 in");
+            second.Output.ShouldMatch("changed 2 in");
         }
 
         var state = File.ReadAllText(mirror[^1]);
@@ -44,11 +44,64 @@ public sealed class MirrorTests
         (await CliProcess.SucceedAsync([.. mirror, "--finish"])).Output.ShouldContain("Verified");
         (await RunAsync(to, "get a z")).ShouldBe(await RunAsync(from, "get a z"));
         (await RunAsync(to, $"lease timetolive {lease} --keys")).ShouldMatch("TTL.3600s.*leased");
-        await CliProcess.SucceedAsync([.. mirror, "--finish"]);
-        await RunAsync(to, "put new 1");
+        await RunAsync(from, $"lease revoke {lease}");
+        (await CliProcess.SucceedAsync([.. mirror, "--finish"])).Output.ShouldContain("Nothing to do");
         (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("has finished");
+        (await RunAsync(to, $"lease timetolive {lease} --keys")).ShouldMatch("TTL.3600s.*leased");
         File.Delete(mirror[^1]);
         (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("the target has keys");
+    }
+
+    [SkippableFact]
+    public async Task A_mirror_repairs_other_writes_refuses_a_replaced_source_and_finishes_without_it()
+    {
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        await using var etcd = new RealEtcd();
+        await using var cluster = new RealCluster(1);
+        await Task.WhenAll(etcd.StartAsync(), cluster.StartAsync());
+        var (from, to) = (etcd.ClientAddress, cluster.Endpoints);
+        string[] mirror = ["mirror", "--from", from, "--to", to, "--state", Path.Combine(cluster.Folder, "state")];
+        var lease = (await RunAsync(from, "lease grant 3600")).Split(' ')[1];
+        await RunAsync(from, $"put freed 1 --lease={lease}");
+
+        await using (var following = CliProcess.Start(mirror))
+        {
+            await following.WaitForOutputAsync("At revision 2 of the source, 0 behind");
+            await RunAsync(to, "put freed other");
+            await following.WaitForOutputAsync("Something else has changed the target");
+            await RunAsync(from, $"put leased 1 --lease={lease}", "put freed 2");
+            await following.WaitForOutputAsync("At revision 4 of the source, 0 behind");
+        }
+
+        await etcd.StopAsync();
+        Directory.Delete(etcd.DataDirectory, recursive: true);
+        await etcd.StartAsync();
+        await RunAsync(from, "put a 1", "put a 2", "put a 3", "put a 4");
+        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("another history at revision 4");
+        await etcd.StopAsync();
+
+        (await CliProcess.SucceedAsync([.. mirror, "--finish", "--without-source"])).Output.ShouldMatch("(?s)NOT verified.*revision 4");
+        (await RunAsync(to, "get a z")).ShouldBe("freed\n2\nleased\n1");
+        (await RunAsync(to, $"lease timetolive {lease} --keys")).ShouldMatch(@"TTL.3600s.*\[leased\]");
+    }
+
+    [SkippableFact]
+    public async Task Large_values_behind_many_small_ones_fit_into_a_small_heap()
+    {
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        await using var etcd = new RealEtcd();
+        await using var cluster = new RealCluster(1);
+        await Task.WhenAll(etcd.StartAsync(), cluster.StartAsync());
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [etcd.ClientAddress], RequestTimeout = TimeSpan.FromMinutes(1) });
+        await Task.WhenAll(Enumerable.Range(0, 260).Select(i => client.Store.PutAsync($"a{i}", "")));
+        for (var i = 0; i < 60; i++) await client.Store.PutAsync($"b{i}", new byte[1 << 20]);
+
+        var state = Path.Combine(cluster.Folder, "state");
+        string[] mirror = ["mirror", "--from", etcd.ClientAddress, "--to", cluster.Endpoints, "--state", state];
+        var finish = CliProcess.Start(heapBytes: 96 << 20, [.. mirror, "--finish"]);
+
+        (await finish.ShouldSucceedAsync()).Output.ShouldContain("Keys: 320.");
     }
 
     private static async Task<string> RunAsync(string address, params string[] commands)

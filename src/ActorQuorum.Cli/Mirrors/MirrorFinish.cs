@@ -1,0 +1,128 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Cli.Mirrors;
+
+/// <summary>Ends a mirror: it gives the keys in the target their leases, and then records that the target belongs to its clients.</summary>
+internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNotes notes)
+{
+    private static readonly ParallelOptions s_leaseCalls = new() { MaxDegreeOfParallelism = 16 };
+    private static readonly TimeSpan s_renewalCheckPeriod = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>The time to live of each lease. Zero if it has ended in the source.</summary>
+    private readonly ConcurrentDictionary<long, long> _ttlSeconds = [];
+    private readonly ConcurrentDictionary<long, long> _renewedAt = [];
+    private long _expiredKeys;
+
+    /// <summary>Copies the rest, and verifies it.</summary>
+    public async Task FinishAsync(MirrorSide source, KeyCopier copier)
+    {
+        var revision = await copier.CheckSourceAsync();
+        state.Save(revision, isComplete: false);
+        if (await copier.RepairAsync(revision) > 0)
+        {
+            var differences = copier.CompareAsync(source.ReadAsync(revision), target.ReadAsync(), KeyCopier.IsCopy);
+            if (await differences.FirstOrDefaultAsync() is { } change) throw NotVerified(change, "target");
+        }
+
+        // Leases go on expiring after the clients have stopped.
+        var keys = copier.Keys;
+        if (await copier.CheckSourceAsync() != revision)
+        {
+            var later = copier.CompareAsync(source.ReadAsync(), source.ReadAsync(revision), static (now, then) => now.Equals(then));
+            _expiredKeys = await target.WriteAsync(later.Select(change => IsExpiry(change) ? change : throw NotVerified(change, "source")));
+        }
+
+        var leases = notes.Leases.Select(lease => lease.Id).Union(await source.ListLeasesAsync());
+        await Parallel.ForEachAsync(leases, s_leaseCalls, async (id, _) => _ttlSeconds[id] = await source.ReadTtlAsync(id));
+        await EndAsync(revision);
+        Console.WriteLine($"Verified: the target equals revision {revision} of the source. Keys: {keys}. Leases: {_renewedAt.Count}.");
+        ReportEnd();
+    }
+
+    /// <summary>Uses what the target has, and says what may be missing.</summary>
+    public async Task FinishWithoutSourceAsync()
+    {
+        var wasComplete = state.IsComplete;
+        foreach (var (id, ttlSeconds) in notes.Leases) _ttlSeconds[id] = Math.Max(ttlSeconds, _ttlSeconds.GetValueOrDefault(id));
+        await EndAsync(state.Revision);
+        Console.WriteLine($"Finished without the source, and NOT verified. Leases: {_renewedAt.Count}.");
+        Console.WriteLine(wasComplete
+            ? $"The target has all changes up to revision {state.Revision} of the source. Later ones can be missing, or applied in part."
+            : $"The mirror was comparing all keys with revision {state.Revision} of the source. Any key can be missing or out of date.");
+        Console.WriteLine(notes.WasMissing
+            ? $"{state.Path}.leases was missing, so no key has a lease. Delete the keys that should expire."
+            : "Leases without keys are missing, so their clients must grant new ones.");
+        ReportEnd();
+    }
+
+    private static CommandFailedException NotVerified(RequestOp change, string side) => new(
+        ExitCode.Failed,
+        $"not verified: the key '{MirrorSide.NameKey(change)}' has changed in the {side}. Stop the clients, and run this command again.");
+
+    private bool IsExpiry(RequestOp change) => change.RequestDeleteRange?.Key is { } key && notes.Find(key).Id != 0;
+
+    private async Task EndAsync(long revision)
+    {
+        using var attached = new CancellationTokenSource();
+        var renewing = KeepAliveAsync(attached.Token);
+        try
+        {
+            await Parallel.ForEachAsync(_ttlSeconds.Where(lease => lease.Value > 0), s_leaseCalls, (lease, _) => GrantAsync(lease.Key));
+            if (notes.Leases.Any())
+                await target.WriteAsync(target.ReadAsync(keysOnly: true).Select(pair => Attach(pair.Key)).OfType<RequestOp>());
+        }
+        finally
+        {
+            await attached.CancelAsync();
+            await renewing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await RenewAsync(_renewedAt.Keys);
+        state.Save(revision, isComplete: false, endedAt: (await target.ReadHeaderAsync()).Revision);
+    }
+
+    /// <summary>Returns null for a key without a lease.</summary>
+    private RequestOp? Attach(ByteString key)
+    {
+        var id = notes.Find(key).Id;
+        if (id == 0) return null;
+        if (_ttlSeconds[id] > 0) return new() { RequestPut = new() { Key = key, Lease = id, IgnoreValue = true } };
+        _expiredKeys++;
+        return MirrorSide.Delete(key);
+    }
+
+    private async ValueTask GrantAsync(long id)
+    {
+        var now = Stopwatch.GetTimestamp();
+        await target.GrantAsync(id, _ttlSeconds[id]);
+        _renewedAt[id] = now;
+    }
+
+    /// <summary>Attaching many keys can take longer than a lease lasts.</summary>
+    private async Task KeepAliveAsync(CancellationToken stop)
+    {
+        while (true)
+        {
+            await Task.Delay(s_renewalCheckPeriod, stop);
+            await RenewAsync(_renewedAt.Keys.Where(id => 3 * Stopwatch.GetElapsedTime(_renewedAt[id]).TotalSeconds > _ttlSeconds[id]));
+        }
+    }
+
+    private Task RenewAsync(IEnumerable<long> leases) => Parallel.ForEachAsync(leases, s_leaseCalls, async (id, _) =>
+    {
+        _renewedAt[id] = Stopwatch.GetTimestamp();
+        if (await target.TryRenewAsync(id)) return;
+        throw new CommandFailedException(
+            ExitCode.Failed, $"not finished: the lease {id:x} has ended in the target, and its keys with it. Run this command again.");
+    });
+
+    private void ReportEnd()
+    {
+        if (_expiredKeys > 0) Console.WriteLine($"Keys that were then deleted, because their lease ended in the source: {_expiredKeys}.");
+        Console.WriteLine("Start the clients on the target now, because its leases are running. Revisions and users were not copied.");
+    }
+}

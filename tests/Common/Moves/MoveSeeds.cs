@@ -1,0 +1,17 @@
+using System.Globalization;
+
+namespace ActorQuorum.Tests.Common;
+
+/// <summary>The seeds of the tests that move data. <c>build.ps1 prove moves</c> sets the variable, as in <c>1..100</c>.</summary>
+internal static class MoveSeeds
+{
+    public static TheoryData<int> All
+    {
+        get
+        {
+            var range = Environment.GetEnvironmentVariable("MOVE_SEEDS") ?? "1..2";
+            var ends = Array.ConvertAll(range.Split(".."), end => int.Parse(end, CultureInfo.InvariantCulture));
+            return [.. Enumerable.Range(ends[0], ends[^1] - ends[0] + 1)];
+        }
+    }
+}
