@@ -8,7 +8,7 @@ $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
 $seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|repeated writes|values healed|masterships)'
 
-# Arguments such as seed=7 are the options of `pressure`. With a number of seeds, the time has no default limit.
+# Arguments such as seed=7 are the options of `pressure`, `moves` and `copies`. With a number of seeds, the time has no default limit.
 $options = @{}
 foreach ($argument in $args -like '*=*') {
     $option, $value = $argument -split '=', 2
@@ -18,6 +18,7 @@ foreach ($argument in $args -like '*=*') {
 
 $firstSeed = $options['seed'] ?? 1
 $seedCount = $options['seeds'] ?? [int]::MaxValue
+$moveSeeds = "$firstSeed..$([int]$firstSeed + ($options['seeds'] ?? 100) - 1)"
 $minutes = $options['minutes'] ?? ($options['seeds'] ? [int]::MaxValue : 30)
 $pressed = $options['aq'] ?? "$runs/native/aq"
 
@@ -28,6 +29,10 @@ $proofs = [ordered]@{
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
     native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
+    moves    = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'SeededMoveTests',
+        '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
+    copies   = ('test', 'tests/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Any_rows_return_unchanged',
+        '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 9)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds

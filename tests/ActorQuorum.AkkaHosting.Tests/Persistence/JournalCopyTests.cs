@@ -1,9 +1,6 @@
-using Akka.Configuration;
-using Akka.Hosting;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
-using Akka.Persistence.Sql;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 
@@ -19,8 +16,8 @@ public sealed class JournalCopyTests(SharedNode shared)
     [Fact]
     public async Task A_SQL_journal_is_copied_into_the_quorum_and_back()
     {
-        var folder = Directory.CreateTempSubdirectory("aq-sql-");
-        var config = Sql("old", folder, out var old).WithFallback(Sql("new", folder, out var back));
+        using SqlJournal oldSql = new("old"), newSql = new("new");
+        var (old, back, config) = (oldSql.Ids, newSql.Ids, oldSql.Config.WithFallback(newSql.Config));
         await using (var plugins = new PluginSystem(shared.Store, settings: NoteSerializer.Settings, more: config) { Ids = old })
         {
             await FillAsync(plugins);
@@ -37,8 +34,6 @@ public sealed class JournalCopyTests(SharedNode shared)
             (await DescribeAsync(plugins, s_quorum)).ShouldBe(expected);
             (await DescribeAsync(plugins, back)).ShouldBe(expected);
         }
-
-        folder.Delete(recursive: true);
     }
 
     [Fact]
@@ -83,27 +78,11 @@ public sealed class JournalCopyTests(SharedNode shared)
         {
             From = s_quorum with { ReadJournal = ToSecond.To.ReadJournal }, To = ToSecond.To, PersistenceIds = ["a"],
         };
-        (await Should.ThrowAsync<InvalidDataException>(JournalCopy.RunAsync(plugins.System, mixed))).Message.ShouldContain("lacks event 1");
+        (await Should.ThrowAsync<ArgumentException>(JournalCopy.RunAsync(plugins.System, mixed))).Message.ShouldContain(".write-plugin");
 
         plugins.Ids = ToSecond.To;
         await plugins.SaveAsync("b", 0, "deleted in the source");
         (await Should.ThrowAsync<InvalidDataException>(JournalCopy.RunAsync(plugins.System, ToSecond))).Message.ShouldContain("snapshot 0");
-    }
-
-    private static Config Sql(string name, DirectoryInfo folder, out PersistencePlugins ids)
-    {
-        ids = new($"akka.persistence.journal.{name}", $"akka.persistence.snapshot-store.{name}", $"akka.persistence.query.journal.{name}");
-        var journal = ids.Journal;
-        return new[] { ids.Journal, ids.SnapshotStore!, ids.ReadJournal! }.Aggregate(SqlPersistence.DefaultConfiguration, (all, id) =>
-            all.WithFallback(ConfigurationFactory.ParseString($"""
-                connection-string = {$"Data Source={Path.Combine(folder.FullName, name)};Pooling=false".ToHocon()}
-                provider-name = SQLite.MS
-                plugin-id = "{id}"
-                write-plugin = "{journal}"
-                refresh-interval = 50ms
-                journal-sequence-retrieval.query-delay = 50ms
-                circuit-breaker.call-timeout = 5m
-                """).WithFallback(SqlPersistence.DefaultConfiguration.GetConfig($"{id[..^name.Length]}sql")).MoveTo(id)));
     }
 
     private static async Task FillAsync(PluginSystem plugins)

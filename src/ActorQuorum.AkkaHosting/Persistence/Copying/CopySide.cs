@@ -23,6 +23,7 @@ internal sealed record CopiedEvent(IPersistentRepresentation Event, string[] Tag
 internal sealed class CopySide
 {
     public const int PageEvents = 500;
+    public const string UnusedId = "JournalCopy";
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
     private readonly ExtendedActorSystem _system;
@@ -37,12 +38,6 @@ internal sealed class CopySide
         var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
         (_system, _cancellation, Name, _journal) = (system, cancellation, plugins.Journal, persistence.JournalFor(plugins.Journal));
         var config = system.Settings.Config.GetConfig(plugins.Journal);
-        if (config.GetConfig("event-adapter-bindings") is { IsEmpty: false })
-        {
-            throw new ArgumentException(
-                $"{Name} has event adapters, which would change the copied events. Copy in an actor system without them.");
-        }
-
         _readJournal = plugins.ReadJournal;
         if (Type.GetType(config.GetString("class")) == typeof(QuorumJournal))
         {
@@ -71,12 +66,12 @@ internal sealed class CopySide
     public bool ReadsTags => Queries is ICurrentEventsByPersistenceIdQuery;
 
     public async Task<long> ReadHighestAsync(string id) =>
-        ((RecoverySuccess)(await ReplayAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;
+        ((RecoverySuccess)(await ReplayNamedAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;
 
     /// <summary>Reads a page. Only a replay gives the manifests, and only a query gives the tags.</summary>
     public async Task<List<CopiedEvent>> ReadAsync(string id, long from, long to)
     {
-        var events = (await ReplayAsync(id, from, to).ConfigureAwait(false))
+        var events = (await ReplayNamedAsync(id, from, to).ConfigureAwait(false))
             .OfType<ReplayedMessage>().Select(next => next.Persistent).ToList();
         Dictionary<long, string[]> tags = [];
         if (events.Count > 0 && Queries is ICurrentEventsByPersistenceIdQuery query)
@@ -97,11 +92,13 @@ internal sealed class CopySide
     }
 
     /// <summary>Stores events in their order. After a failure, each persistence id has the first ones of its events.</summary>
-    public async Task WriteAsync(List<CopiedEvent> events)
+    /// <param name="events">The events.</param>
+    /// <param name="stored">The highest sequence number of each id so far.</param>
+    public async Task WriteAsync(List<CopiedEvent> events, IReadOnlyDictionary<string, long> stored)
     {
-        if (_quorum is var (committer, maxBytes, prefixBytes))
+        if (_quorum is not null)
         {
-            await AppendAsync(events, committer, maxBytes, prefixBytes).ConfigureAwait(false);
+            await AppendAsync(events, stored).ConfigureAwait(false);
             return;
         }
 
@@ -112,36 +109,111 @@ internal sealed class CopySide
             var run = events.Skip(done)
                 .TakeWhile((next, i) => next.Event.PersistenceId == first.PersistenceId && next.Event.SequenceNr == first.SequenceNr + i)
                 .Select(IPersistentRepresentation (next) => new TimedEvent(next.ToWrite())).ToImmutableList();
-            await AskAsync(_journal, self => new WriteMessages([new AtomicWrite(run)], self, 1), answers: run.Count + 1)
+            var item = new JournalItem(first.PersistenceId, first.SequenceNr);
+            var writing = AskAsync(_journal, self => new WriteMessages([new AtomicWrite(run)], self, 1), answers: run.Count + 1);
+            await CopyErrors.NameAsync(writing, $"write {item}{(run.Count > 1 ? $" and the next {run.Count - 1}" : "")} to {Name}")
                 .ConfigureAwait(false);
+            RequireTaken(events[done].Event.Payload, item);
             done += run.Count;
         }
     }
 
-    public Task DeleteAsync(string id, long to) => AskAsync(_journal, self => new DeleteMessagesTo(id, to, self));
+    public Task DeleteAsync(string id, long to) =>
+        CopyErrors.NameAsync(AskAsync(_journal, self => new DeleteMessagesTo(id, to, self)), $"delete up to {new JournalItem(id, to)}");
 
-    /// <summary>Returns the newest snapshot up to a sequence number, or null.</summary>
-    public async Task<SelectedSnapshot?> LoadAsync(string id, long to) => _snapshots is null || to < 0
-        ? null
-        : ((LoadSnapshotResult)(await AskAsync(_snapshots, _ => new LoadSnapshot(id, new(to), to)).ConfigureAwait(false))[0]).Snapshot;
+    /// <summary>Returns the newest snapshot between two sequence numbers, or null.</summary>
+    public async Task<SelectedSnapshot?> LoadAsync(string id, long to, long from = 0)
+    {
+        try
+        {
+            return await LoadUnnamedAsync(id, from, to).ConfigureAwait(false);
+        }
+        catch (Exception e) when (CopyErrors.CanBeOfOneItem(e))
+        {
+            var number = await CopyErrors.FindFailingAsync(from, to, LoadOrResetAsync).ConfigureAwait(false);
+            throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found, IsSnapshot: true) : null, id);
+        }
 
-    public Task SaveAsync(SelectedSnapshot snapshot) => AskAsync(_snapshots!, _ => new SaveSnapshot(snapshot.Metadata, snapshot.Snapshot));
+        // Several failures in a row would open the plugin's circuit breaker.
+        async Task LoadOrResetAsync(long last)
+        {
+            await LoadUnnamedAsync(UnusedId, 0, 0).ConfigureAwait(false);
+            await LoadUnnamedAsync(id, from, last).ConfigureAwait(false);
+        }
+    }
 
-    private async Task AppendAsync(List<CopiedEvent> events, RecordCommitter committer, int maxBytes, int prefixBytes)
+    public async Task SaveAsync(SelectedSnapshot snapshot)
+    {
+        var item = new JournalItem(snapshot.Metadata.PersistenceId, snapshot.Metadata.SequenceNr, IsSnapshot: true);
+        var saving = AskAsync(_snapshots!, _ => new SaveSnapshot(snapshot.Metadata, snapshot.Snapshot));
+        await CopyErrors.NameAsync(saving, $"save {item}").ConfigureAwait(false);
+        RequireTaken(snapshot.Snapshot, item);
+    }
+
+    private static void RequireTaken(object payload, JournalItem item)
+    {
+        if (payload is not StoredPayload { WasTaken: false }) return;
+        throw new InvalidDataException(
+            $"The target has not taken the bytes of {item}, because its plugin does not use Akka's serializers. "
+            + "Empty the target, and set CopiesObjects.");
+    }
+
+    /// <summary>Some plugins ignore the lower bound.</summary>
+    private async Task<SelectedSnapshot?> LoadUnnamedAsync(string id, long from, long to)
+    {
+        if (_snapshots is null || to < from) return null;
+        var criteria = new SnapshotSelectionCriteria(to, DateTime.MaxValue, from);
+        var answers = await AskAsync(_snapshots, _ => new LoadSnapshot(id, criteria, to)).ConfigureAwait(false);
+        return ((LoadSnapshotResult)answers[0]).Snapshot is { } found && found.Metadata.SequenceNr >= from ? found : null;
+    }
+
+    private async Task AppendAsync(List<CopiedEvent> events, IReadOnlyDictionary<string, long> stored)
     {
         var waiting = new Queue<RecordWrite>();
+        Dictionary<RecordWrite, JournalItem> items = [];
+        Dictionary<string, long> queued = [];
         foreach (var next in events)
         {
-            var write = SerializedWrite.Create(_system, new(next.ToWrite()), maxBytes, prefixBytes);
-            var record = new RecordWrite(next.Event.PersistenceId, next.Event.SequenceNr - 1, default);
+            var item = new JournalItem(next.Event.PersistenceId, next.Event.SequenceNr);
+            var write = Serialize(next, item);
+            var highest = queued.GetValueOrDefault(item.PersistenceId, stored[item.PersistenceId]);
+            var record = new RecordWrite(item.PersistenceId, highest, default);
             record.Add(write.Events, write.SizeBytes);
             waiting.Enqueue(record);
+            items[record] = item;
+            queued[item.PersistenceId] = item.SequenceNr;
         }
 
         while (WriteBatcher.TakeBatch(waiting) is { Count: > 0 } batch)
         {
-            await committer.CommitAsync(batch).ConfigureAwait(false);
-            await Task.WhenAll(batch.Select(record => record.Task)).ConfigureAwait(false);
+            await _quorum!.Value.Committer.CommitAsync(batch).ConfigureAwait(false);
+            if (batch.Find(record => record.Task.Exception is not null) is { } failed)
+                await CopyErrors.NameAsync(failed.Task, $"write {items[failed]} to {Name}").ConfigureAwait(false);
+        }
+    }
+
+    private SerializedWrite Serialize(CopiedEvent next, JournalItem item)
+    {
+        try
+        {
+            return SerializedWrite.Create(_system, new(next.ToWrite()), _quorum!.Value.MaxBytes, _quorum.Value.PrefixBytes);
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.TooLarge)
+        {
+            throw CopyErrors.TooLarge(e, Name, item, _quorum!.Value.MaxBytes);
+        }
+    }
+
+    private async Task<List<object>> ReplayNamedAsync(string id, long from, long to)
+    {
+        try
+        {
+            return await ReplayAsync(id, from, to).ConfigureAwait(false);
+        }
+        catch (Exception e) when (CopyErrors.CanBeOfOneItem(e))
+        {
+            var number = await CopyErrors.FindFailingAsync(from, to, last => ReplayAsync(id, from, last)).ConfigureAwait(false);
+            throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found) : null, id);
         }
     }
 

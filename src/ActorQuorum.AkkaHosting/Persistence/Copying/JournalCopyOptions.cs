@@ -13,6 +13,17 @@ public sealed record PersistencePlugins(string Journal, string? SnapshotStore, s
         new((options ??= new()).JournalPluginId, options.SnapshotPluginId, options.ReadJournalPluginId);
 }
 
+/// <summary>Names an event or a snapshot.</summary>
+/// <param name="PersistenceId">The persistence id.</param>
+/// <param name="SequenceNr">The sequence number.</param>
+/// <param name="IsSnapshot">Whether it is a snapshot.</param>
+public sealed record JournalItem(string PersistenceId, long SequenceNr, bool IsSnapshot = false)
+{
+    /// <summary>Returns a text such as <c>event 7 of 'alice'</c>.</summary>
+    /// <returns>The text.</returns>
+    public override string ToString() => $"{(IsSnapshot ? "snapshot" : "event")} {SequenceNr} of '{PersistenceId}'";
+}
+
 /// <summary>The settings of a <see cref="JournalCopy"/>.</summary>
 public sealed class JournalCopyOptions
 {
@@ -27,6 +38,15 @@ public sealed class JournalCopyOptions
     /// most journals do not list an id that has only snapshots, or whose events are all deleted.
     /// </summary>
     public IEnumerable<string>? PersistenceIds { get; init; }
+
+    /// <summary>The events and snapshots to leave out, for example because they are damaged or too large.</summary>
+    public IEnumerable<JournalItem>? Skip { get; init; }
+
+    /// <summary>
+    /// Whether to deserialize each payload and serialize it again, for a plugin that does not give or take its bytes. The objects on both
+    /// sides must have the same fields. Whatever the source's serializer drops while it reads is lost without an error.
+    /// </summary>
+    public bool CopiesObjects { get; init; }
 
     /// <summary>Gets the counts about once a second, and at the end. By default, they go to the actor system's log.</summary>
     public IProgress<JournalCopyProgress>? Progress { get; init; }
@@ -55,4 +75,7 @@ public sealed record JournalCopyProgress
 
     /// <summary>The events and snapshots whose timestamps the target has replaced or rounded. The quorum never does.</summary>
     public long ChangedTimestamps { get; init; }
+
+    /// <summary>The items of <see cref="JournalCopyOptions.Skip"/> that the source has, and the target therefore lacks.</summary>
+    public IReadOnlyList<JournalItem> Skipped { get; init; } = [];
 }

@@ -1,0 +1,241 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using ActorQuorum.StateMachine.Appends;
+using Akka.Actor;
+using Akka.Persistence;
+using Akka.Persistence.Query;
+using Akka.Streams;
+using Akka.Streams.Dsl;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Copying;
+
+/// <summary>Copies what the target lacks, and then compares both sides.</summary>
+internal sealed class CopyRun
+{
+    private const int ConcurrentIds = 4;
+
+    /// <summary>A journal learns a highest sequence number only from an event. The copy writes this one, and then deletes it.</summary>
+    private const string Placeholder = "This event stands for deleted ones.";
+
+    private readonly ExtendedActorSystem _system;
+    private readonly JournalCopyOptions _options;
+    private readonly CopyCounter _counter;
+    private readonly CopySide _from;
+    private readonly CopySide _to;
+    private readonly CopySource _source;
+    private readonly ParallelOptions _parallel;
+
+    /// <summary>The highest sequence number of each id in the target. So the target itself says where a stopped copy continues.</summary>
+    private readonly ConcurrentDictionary<string, long> _copied = new();
+
+    public CopyRun(ExtendedActorSystem system, JournalCopyOptions options, CopyCounter counter, bool copiesBytes, CancellationToken stop)
+    {
+        _system = system;
+        _options = options;
+        _counter = counter;
+        _from = new(system, options.From, stop);
+        _to = new(system, options.To, stop);
+        _source = new(_from, [.. options.Skip?.Distinct() ?? []], copiesBytes);
+        _parallel = new() { MaxDegreeOfParallelism = ConcurrentIds, CancellationToken = stop };
+    }
+
+    public async Task<JournalCopyProgress> RunAsync()
+    {
+        var ids = await ListIdsAsync().ConfigureAwait(false);
+        var skipped = await _source.FindSkippedAsync().ConfigureAwait(false);
+        _counter.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
+        await Parallel.ForEachAsync(ids, _parallel, (id, _) => FindStartAsync(id)).ConfigureAwait(false);
+        await CopyInOrderAsync().ConfigureAwait(false);
+        await Parallel.ForEachAsync(_copied.Keys, _parallel, (id, _) => CompleteAsync(id)).ConfigureAwait(false);
+        _counter.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
+        return _counter.Counts;
+    }
+
+    /// <summary>Names the part in which two payloads differ, or returns null.</summary>
+    private static string? ComparePayloads(object source, object target) => source is StoredPayload bytes
+        ? target is StoredPayload copy ? bytes.Compare(copy) : "the form of the payload"
+        : ObjectComparison.AreSame(source, target) ? null : "the payload";
+
+    private async Task<HashSet<string>> ListIdsAsync()
+    {
+        await _from.ReadHighestAsync(CopySide.UnusedId).ConfigureAwait(false);
+        await _to.ReadHighestAsync(CopySide.UnusedId).ConfigureAwait(false);
+        HashSet<string> ids = [.. _options.PersistenceIds ?? (_from.ListsAllIds ? [] : throw new ArgumentException(
+            $"{_from.Name} may not list ids that have only snapshots, or whose events are all deleted. "
+            + "Set PersistenceIds to the ids in its tables, or to an empty list if there are no such ids."))];
+        if (_from.Queries is ICurrentPersistenceIdsQuery query)
+            await foreach (var id in Read(query.CurrentPersistenceIds()))
+                ids.Add(id);
+        var hashes = ids.Select(KeyName.Of).Where(name => name.IsHashed).Select(name => Convert.ToHexString(name.Span)).ToHashSet();
+        await foreach (var name in (_from.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
+        {
+            if (name.Text is { } id) ids.Add(id);
+            else if (!hashes.Contains(Convert.ToHexString(name.Span)))
+                throw new ArgumentException("An id of over 64 bytes has only snapshots, which store its hash. Add it to PersistenceIds.");
+        }
+
+        // The source may have deleted all snapshots of an id since the last run.
+        await foreach (var name in (_to.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
+            if (name.Text is { } id && await _to.ReadHighestAsync(id).ConfigureAwait(false) == 0)
+                ids.Add(id);
+        return ids;
+    }
+
+    /// <summary>Makes sure that the target's events come from an earlier run, before anything is added to them.</summary>
+    private async ValueTask FindStartAsync(string id)
+    {
+        var highest = _copied[id] = await _to.ReadHighestAsync(id).ConfigureAwait(false);
+        if (highest == 0) return;
+        if (highest > await _from.ReadHighestAsync(id).ConfigureAwait(false)) throw Differs(id, $"only the target has event {highest}");
+        var expected = await _source.ReadAsync(id, highest, highest).ConfigureAwait(false);
+        if (expected.Count > 0) Compare(id, expected, await _to.ReadAsync(id, highest, highest).ConfigureAwait(false));
+    }
+
+    /// <summary>The source's query of all events gives the order between ids, which a rebuilt projection depends on.</summary>
+    private async Task CopyInOrderAsync()
+    {
+        if (_from.Queries is not ICurrentAllEventsQuery query) return;
+        var order = query.CurrentAllEvents(Offset.NoOffset()).Select(found => (Id: found.PersistenceId, found.SequenceNr));
+        await using var pages = Read(order.Grouped(CopySide.PageEvents)).GetAsyncEnumerator();
+        while (await MoveNextAsync(pages).ConfigureAwait(false))
+        {
+            var page = pages.Current;
+            var pending = page.GroupBy(next => next.Id)
+                .ToDictionary(group => group.Key, group => (To: group.Max(next => next.SequenceNr), Events: new Queue<CopiedEvent>()));
+            await Parallel.ForEachAsync(pending, _parallel, async (pair, _) =>
+            {
+                var (id, (to, found)) = pair;
+                if (!_copied.ContainsKey(id)) await FindStartAsync(id).ConfigureAwait(false);
+                await foreach (var next in ReadAllAsync(id, _copied[id] + 1, to).ConfigureAwait(false)) found.Enqueue(next);
+            }).ConfigureAwait(false);
+            List<CopiedEvent> events = [];
+            foreach (var (id, sequenceNr) in page)
+                while (pending[id].Events.TryPeek(out var next) && next.Event.SequenceNr <= sequenceNr)
+                    events.Add(pending[id].Events.Dequeue());
+            await WriteAsync(events).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>A failed query does not say which event it cannot read, but a replay does.</summary>
+    private async Task<bool> MoveNextAsync<T>(ConfiguredCancelableAsyncEnumerable<T>.Enumerator pages)
+    {
+        try
+        {
+            return await pages.MoveNextAsync();
+        }
+        catch (Exception e) when (e is not (OperationCanceledException or QuorumException) && ByteSystem.FindUnknownId(e) is null)
+        {
+            foreach (var (id, copied) in _copied)
+            {
+                var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
+                await ReadAllAsync(id, copied + 1, highest).CountAsync().ConfigureAwait(false);
+            }
+
+            throw new InvalidDataException(
+                $"{_options.From.ReadJournal} cannot list all events. If it fails at a skipped one, delete that in the source, "
+                + $"or set From.ReadJournal to null, and lose the tags and the order between ids. {e.Message}",
+                e);
+        }
+    }
+
+    private async IAsyncEnumerable<CopiedEvent> ReadAllAsync(string id, long from, long to)
+    {
+        while (from <= to && await _source.ReadAsync(id, from, to).ConfigureAwait(false) is [.., var last] page)
+        {
+            foreach (var next in page) yield return next;
+            from = last.Event.SequenceNr + 1;
+        }
+    }
+
+    /// <summary>Copies the rest of an id, and compares all of it.</summary>
+    private async ValueTask CompleteAsync(string id)
+    {
+        var highest = await _from.ReadHighestAsync(id).ConfigureAwait(false);
+        while (_copied[id] < highest && await _source.ReadAsync(id, _copied[id] + 1, highest).ConfigureAwait(false) is { Count: > 0 } rest)
+            await WriteAsync(rest).ConfigureAwait(false);
+        var page = await _source.ReadAsync(id, 1, highest).ConfigureAwait(false);
+        if (page.Count == 0 && _copied[id] < highest)
+            await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
+        var endsEarlier = page.Count > 0 && _source.SkipsEvent(id, highest);
+        await CopySnapshotsAsync(id).ConfigureAwait(false);
+        if ((page is [var first, ..] ? first.Event.SequenceNr - 1 : highest) is > 0 and var deletedTo)
+            await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
+
+        for (var from = 1L; from <= highest;)
+        {
+            if (from > 1) page = await _source.ReadAsync(id, from, highest).ConfigureAwait(false);
+            var to = page is [.., var last] ? last.Event.SequenceNr : highest;
+            var changed = Compare(id, page, await _to.ReadAsync(id, from, to).ConfigureAwait(false));
+            _counter.Count(counts => counts with
+            {
+                VerifiedEvents = counts.VerifiedEvents + page.Count, ChangedTimestamps = counts.ChangedTimestamps + changed,
+                TaggedEvents = counts.TaggedEvents + page.Count(next => next.Tags.Length > 0),
+            });
+            from = to + 1;
+        }
+
+        var expected = endsEarlier ? _copied[id] : highest;
+        if (await _to.ReadHighestAsync(id).ConfigureAwait(false) is var stored && stored != expected)
+            throw Differs(id, $"the highest sequence number is {stored} instead of {expected}");
+        _counter.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
+    }
+
+    private async Task CopySnapshotsAsync(string id)
+    {
+        for (var to = long.MaxValue; await _source.LoadAsync(id, to).ConfigureAwait(false) is { } snapshot; to--)
+        {
+            to = snapshot.Metadata.SequenceNr;
+            var stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
+            if (!IsCopy(stored))
+            {
+                await _to.SaveAsync(snapshot).ConfigureAwait(false);
+                _counter.Count(counts => counts with { CopiedSnapshots = counts.CopiedSnapshots + 1 });
+                stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
+                if (!IsCopy(stored)) throw Differs(id, $"snapshot {to} is not the same");
+            }
+
+            if (stored!.Metadata.Timestamp != snapshot.Metadata.Timestamp)
+                _counter.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
+
+            bool IsCopy(SelectedSnapshot? other) =>
+                other?.Metadata.SequenceNr == to && ComparePayloads(snapshot.Snapshot, other.Snapshot) is null;
+        }
+
+        // An actor would recover from a snapshot that the source no longer has. It may be someone's only copy, so it is not deleted.
+        var newest = (await _source.LoadAsync(id, long.MaxValue).ConfigureAwait(false))?.Metadata.SequenceNr ?? -1;
+        if (await _to.LoadAsync(id, long.MaxValue).ConfigureAwait(false) is { Metadata.SequenceNr: var last } && last > newest)
+            throw Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
+    }
+
+    private async Task WriteAsync(List<CopiedEvent> events)
+    {
+        await _to.WriteAsync(events, _copied).ConfigureAwait(false);
+        foreach (var (next, _) in events) _copied[next.PersistenceId] = next.SequenceNr;
+        _counter.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
+    }
+
+    /// <summary>Returns the number of changed timestamps, and throws for any other difference.</summary>
+    private int Compare(string id, List<CopiedEvent> expected, List<CopiedEvent> actual)
+    {
+        foreach (var ((source, tags), (target, storedTags)) in expected.Zip(actual))
+        {
+            var part = source.SequenceNr != target.SequenceNr ? "the sequence number"
+                : (source.Manifest ?? "") != (target.Manifest ?? "") ? "the manifest"
+                : _to.ReadsTags && !tags.SequenceEqual(storedTags) ? "a tag"
+                : ComparePayloads(source.Payload, target.Payload);
+            if (part is not null) throw Differs(id, $"{part} of event {source.SequenceNr} is not the same");
+        }
+
+        if ((expected.Skip(actual.Count).FirstOrDefault() ?? actual.Skip(expected.Count).FirstOrDefault()) is { } lone)
+            throw Differs(id, $"only the {(expected.Count > actual.Count ? "source" : "target")} has event {lone.Event.SequenceNr}");
+        return expected.Zip(actual).Count(pair => pair.First.Event.Timestamp is not 0 and var time && time != pair.Second.Event.Timestamp);
+    }
+
+    private InvalidDataException Differs(string id, string how) => new(
+        $"'{id}' differs between {_from.Name} and {_to.Name}: {how}. "
+        + "Stop the actors that write to either one, and copy again. "
+        + "Use an empty target if it has events of its own, or a copy by version 0.9, which serialized them again.");
+
+    private ConfiguredCancelableAsyncEnumerable<T> Read<T>(Source<T, Akka.NotUsed> source) =>
+        source.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_parallel.CancellationToken).ConfigureAwait(false);
+}

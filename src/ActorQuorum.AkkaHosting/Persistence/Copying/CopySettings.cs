@@ -1,0 +1,55 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.AkkaHosting.Persistence.Journal;
+using ActorQuorum.AkkaHosting.Persistence.Snapshots;
+using Akka.Configuration;
+using Akka.Persistence.Journal;
+using Akka.Persistence.Snapshot;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Copying;
+
+/// <summary>The plugins of one side of a copy, as the configuration describes them.</summary>
+/// <param name="all">The configuration of the actor system.</param>
+/// <param name="plugins">The plugins.</param>
+/// <param name="side">The name of the option that has them.</param>
+internal sealed class CopySettings(Config all, PersistencePlugins plugins, string side)
+{
+    public bool UsesQuorum => ListClasses().Any(type => type == typeof(QuorumJournal) || type == typeof(QuorumSnapshotStore));
+
+    /// <summary>Whether a plugin keeps objects, which another actor system cannot reach.</summary>
+    public bool UsesMemory => ListClasses().Any(IsInMemory);
+
+    public bool UsesOnlyMemory => ListClasses().All(IsInMemory);
+
+    /// <exception cref="ArgumentException">A setting would make the copy fail, or change the events.</exception>
+    public void Check()
+    {
+        var journal = GetClass(plugins.Journal, nameof(plugins.Journal));
+        if (plugins.SnapshotStore is { } store) GetClass(store, nameof(plugins.SnapshotStore));
+        if (all.GetConfig(plugins.Journal).GetConfig("event-adapter-bindings") is { IsEmpty: false })
+        {
+            throw new ArgumentException(
+                $"{plugins.Journal} has event adapters, which would change the copied events. Copy in an actor system without them.");
+        }
+
+        if (plugins.ReadJournal is not { } queries) return;
+        GetClass(queries, nameof(plugins.ReadJournal));
+        if (!all.HasPath($"{queries}.write-plugin")) return;
+        var read = all.GetString($"{queries}.write-plugin") is { Length: > 0 } id ? id : all.GetString("akka.persistence.journal.plugin");
+        if (FindClass(read) != journal || (journal == typeof(QuorumJournal) && GetKeyPrefix(read) != GetKeyPrefix(plugins.Journal)))
+            throw new ArgumentException($"{side}.ReadJournal reads '{read}'. Set {queries}.write-plugin = \"{plugins.Journal}\".");
+    }
+
+    private static bool IsInMemory(Type type) =>
+        type.IsAssignableTo(typeof(MemoryJournal)) || type.IsAssignableTo(typeof(MemorySnapshotStore));
+
+    private IEnumerable<Type> ListClasses() => new[] { plugins.Journal, plugins.SnapshotStore }.Select(FindClass).OfType<Type>();
+
+    private string GetKeyPrefix(string id) => new PluginSettings(all.GetConfig(id), PluginSettings.JournalSection).KeyPrefix;
+
+    private Type? FindClass(string? id) =>
+        !string.IsNullOrEmpty(id) && all.GetString($"{id}.class") is { Length: > 0 } name ? Type.GetType(name) : null;
+
+    private Type GetClass(string id, string part) => FindClass(id) ?? throw new ArgumentException(
+        $"{side}.{part} is '{id}', but the setting {id}.class is missing, or names no class. "
+        + "Check the id, and add the plugin's package and its default configuration.");
+}

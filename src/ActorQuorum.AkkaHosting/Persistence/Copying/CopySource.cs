@@ -1,0 +1,81 @@
+using Akka.Persistence;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Copying;
+
+/// <summary>Reads the source of a copy. It never asks for a skipped item, because that may be unreadable.</summary>
+/// <param name="side">The plugins.</param>
+/// <param name="skipped">The items to leave out.</param>
+/// <param name="needsBytes">Whether each payload must be a <see cref="StoredPayload"/>.</param>
+internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem> skipped, bool needsBytes)
+{
+    private readonly ILookup<(string Id, bool IsSnapshot), long> _skipped =
+        skipped.OrderBy(item => item.SequenceNr).ToLookup(item => (item.PersistenceId, item.IsSnapshot), item => item.SequenceNr);
+
+    public bool SkipsEvent(string id, long sequenceNr) => _skipped[(id, false)].Contains(sequenceNr);
+
+    /// <summary>Returns the skipped items that exist.</summary>
+    public async Task<List<JournalItem>> FindSkippedAsync()
+    {
+        List<JournalItem> found = [];
+        foreach (var item in skipped)
+            if (await ExistsAsync(item).ConfigureAwait(false))
+                found.Add(item);
+        return found;
+    }
+
+    /// <summary>Returns the next page of events, which is empty only at the end.</summary>
+    public async Task<List<CopiedEvent>> ReadAsync(string id, long from, long to)
+    {
+        foreach (var end in _skipped[(id, false)].Where(number => number >= from && number <= to).Select(number => number - 1).Append(to))
+        {
+            var page = from <= end ? await side.ReadAsync(id, from, end).ConfigureAwait(false) : [];
+            page.ForEach(next => RequireBytes(next.Event.Payload, new(id, next.Event.SequenceNr)));
+            if (page.Count > 0) return page;
+            from = end + 2;
+        }
+
+        return [];
+    }
+
+    /// <summary>Returns the newest snapshot up to a sequence number, or null.</summary>
+    public async Task<SelectedSnapshot?> LoadAsync(string id, long to)
+    {
+        foreach (var below in _skipped[(id, true)].Where(number => number <= to).Reverse().Append(-1))
+        {
+            if (await side.LoadAsync(id, to, from: below + 1).ConfigureAwait(false) is { } snapshot)
+            {
+                RequireBytes(snapshot.Snapshot, new(id, snapshot.Metadata.SequenceNr, IsSnapshot: true));
+                return snapshot;
+            }
+
+            to = below - 1;
+        }
+
+        return null;
+    }
+
+    private async Task<bool> ExistsAsync(JournalItem item)
+    {
+        var (id, number, isSnapshot) = item;
+        try
+        {
+            return isSnapshot
+                ? await side.LoadAsync(id, number, number).ConfigureAwait(false) is not null
+                : (await side.ReadAsync(id, number, number).ConfigureAwait(false)).Count > 0;
+        }
+        catch (Exception e) when (e is InvalidDataException or UnreadableEventException && !IsFixedByRestart(e))
+        {
+            return true;
+        }
+    }
+
+    private bool IsFixedByRestart(Exception error) => needsBytes && ByteSystem.FindUnknownId(error) is not null;
+
+    private void RequireBytes(object payload, JournalItem item)
+    {
+        if (!needsBytes || payload is StoredPayload) return;
+        throw new InvalidDataException(
+            $"{side.Name} does not give the stored bytes of {item}, for example because it has no serializer id. So the copy cannot "
+            + "prove that all of it survives. Set CopiesObjects if the class still has every stored field, or add it to Skip.");
+    }
+}
