@@ -1,5 +1,7 @@
+using ActorQuorum.AkkaHosting.Persistence.Copying;
 using ActorQuorum.TestKit.Pressure;
 using Akka.Actor;
+using Akka.Persistence;
 using Akka.Persistence.Journal;
 
 namespace ActorQuorum.AkkaHosting.Tests.Persistence;
@@ -115,6 +117,42 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         (await Should.ThrowAsync<InvalidDataException>(lossy)).Message.ShouldMatch("'b'.*the payload of event 1");
     }
 
+    [Fact]
+    public void A_comparison_of_objects_sees_the_own_fields_of_a_collection()
+    {
+        ObjectComparison.AreSame(new Cart("ann") { 1 }, new Cart("ann") { 1 }).ShouldBeTrue();
+        ObjectComparison.AreSame(new Cart("ann") { 1 }, new Cart("") { 1 }).ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task Events_of_a_writer_that_has_returned_are_copied()
+    {
+        await using var plugins = Start();
+        await plugins.WriteAsync("a", 1, "one", "two", "three", "four");
+        _old.Run("update journal set writer_uuid = case sequence_number when 2 then 'B' when 4 then 'C' else 'A' end");
+
+        (await JournalCopy.RunAsync(plugins.System, In)).VerifiedEvents.ShouldBe(4);
+    }
+
+    /// <summary>The plugins for Redis and MongoDB store and read their data this way.</summary>
+    [Fact]
+    public async Task A_payload_in_one_of_Akkas_wrappers_keeps_its_bytes()
+    {
+        await using var plugins = Start();
+        Akka.Persistence.Persistence.Instance.Apply(plugins.System);
+        var own = ((ExtendedActorSystem)plugins.System).Serialization;
+        var bytes = ByteSystem.Start((ExtendedActorSystem)plugins.System, journals: [], moreIds: [], usesQuorum: false);
+        object[] wrappers = [new Persistent(new Note("one"), 1, "a"), new Akka.Persistence.Serialization.Snapshot(new Note("state"))];
+
+        var read = Array.ConvertAll(wrappers, wrapper =>
+            bytes.Serialization.Deserialize(own.Serialize(wrapper), own.FindSerializerFor(wrapper).Identifier, wrapper.GetType()));
+
+        read[0].ShouldBeOfType<Persistent>().Payload.ShouldBeAssignableTo<StoredPayload>();
+        read[1].ShouldBeOfType<Akka.Persistence.Serialization.Snapshot>().Data.ShouldBeAssignableTo<StoredPayload>();
+        read.Select(bytes.Serialization.Serialize).ShouldBe(wrappers.Select(own.Serialize));
+        await bytes.Terminate();
+    }
+
     [Theory]
     [InlineData("query.journal.old.write-plugin = \"\"", "Set akka.persistence.query.journal.old.write-plugin")]
     [InlineData("snapshot-store.old.class = \"Missing, Missing\"", "From.SnapshotStore is")]
@@ -154,10 +192,15 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
             if (random.Next(5) == 0) await plugins.DeleteAsync(ids[at], highest[at] - random.Next(2));
         }
 
-        var serializer = $"case (sequence_number + {random.Next(4)}) % 4 when 0 then 1 when 1 then -4711 when 2 then 7 else 90210 end";
+        var serializer = $"case (sequence_number + {random.Next(4)}) % 4 when 0 then 1 when 1 then -4711 when 2 then 6 else 90210 end";
         var manifest = "case sequence_number % 3 when 0 then '' when 1 then 'note-v1' else 'Gone.Type, Gone, Version=1.0.0.0' end";
         _old.Run($"update journal set identifier = {serializer}, manifest = {manifest}, message = randomblob({shape.ValueBytes})");
         _old.Run($"update snapshot set serializer_id = {serializer}, manifest = {manifest}, snapshot = randomblob({3 * shape.ValueBytes})");
+    }
+
+    internal sealed class Cart(string owner) : List<int>
+    {
+        public string Owner => owner;
     }
 
     internal sealed class Hiding

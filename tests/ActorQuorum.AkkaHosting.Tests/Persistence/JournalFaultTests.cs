@@ -45,6 +45,20 @@ public sealed class JournalFaultTests(SharedNode shared)
         (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBeEmpty();
     }
 
+    [Fact]
+    public async Task The_last_write_of_an_actor_that_has_stopped_leaves_no_hole()
+    {
+        await using var plugins = new PluginSystem(shared.Store);
+        var notebook = plugins.System.ActorOf(Props.Create(() => new Notebook("a", null)));
+        await notebook.GracefulStop(Eventually.Deadline);
+        await Eventually.ShouldBeAsync(() => ((ActorRefWithCell)notebook).Underlying.Props.Type != typeof(Notebook), "Akka has cleaned up");
+
+        Akka.Persistence.Persistence.Instance.Apply(plugins.System).JournalFor(plugins.Ids.Journal)
+            .Tell(new WriteMessages([PluginSystem.Atomic("a", 7, "ahead")], notebook, 1));
+
+        (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBeEmpty();
+    }
+
     [Theory]
     [InlineData(3)]
     [InlineData(5)]

@@ -12,7 +12,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 /// </summary>
 internal static partial class ByteSystem
 {
-    /// <summary>The second system must not open a port, join a cluster, or end the process.</summary>
+    /// <summary>The second system must not open a port, join a cluster, end the process, or pass over an unreadable snapshot.</summary>
     private static readonly Config s_settings = ConfigurationFactory.ParseString("""
         akka {
           extensions = []
@@ -22,13 +22,15 @@ internal static partial class ByteSystem
           coordinated-shutdown { exit-clr = off, run-by-clr-shutdown-hook = off }
           persistence.journal.auto-start-journals = []
           persistence.snapshot-store.auto-start-snapshot-stores = []
+          persistence.snapshot-store.local.max-load-attempts = 1
         }
         """);
 
     /// <param name="original">The caller's system.</param>
+    /// <param name="journals">The ids of the journals.</param>
     /// <param name="moreIds">The ids of serializers that it does not have.</param>
     /// <param name="usesQuorum">Whether a plugin needs the original's quorum.</param>
-    public static ExtendedActorSystem Start(ExtendedActorSystem original, IEnumerable<int> moreIds, bool usesQuorum)
+    public static ExtendedActorSystem Start(ExtendedActorSystem original, string[] journals, IEnumerable<int> moreIds, bool usesQuorum)
     {
         var own = original.Settings.Setup.Get<SerializationSetup>().GetOrElse(SerializationSetup.Create(static _ => []));
         var bound = own.CreateSerializers(original).Select(details => details.Serializer.Identifier);
@@ -36,7 +38,10 @@ internal static partial class ByteSystem
 
         // Those from HOCON keep their types, because a plugin can wrap events with a serializer that it finds by type.
         var serializers = SerializationSetup.Create(system => [.. CreateSerializers(system, ids)]);
-        var bootstrap = BootstrapSetup.Create().WithConfig(s_settings.WithFallback(original.Settings.Config));
+
+        // Akka's filter would drop events of a writer that has returned after another one.
+        var unfiltered = ConfigurationFactory.ParseString(string.Join('\n', journals.Select(id => $"{id}.replay-filter.mode = off")));
+        var bootstrap = BootstrapSetup.Create().WithConfig(s_settings.WithFallback(unfiltered).WithFallback(original.Settings.Config));
         var setup = original.Settings.Setup.And(bootstrap).And(serializers);
         if (usesQuorum) setup = setup.And(new QuorumSetup(QuorumSetup.GetStore(original)));
         return (ExtendedActorSystem)ActorSystem.Create(original.Name, setup);

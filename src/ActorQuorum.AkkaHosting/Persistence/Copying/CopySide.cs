@@ -84,6 +84,9 @@ internal sealed class CopySide
                 throw new InvalidDataException(
                     $"{_readJournal} lacks event {missing} of '{id}', and so its tags. Check that it reads {Name}, and copy again.");
             }
+
+            if (tags.Keys.Except(events.Select(next => next.SequenceNr)).FirstOrDefault() is > 0 and var dropped)
+                throw new InvalidDataException($"{Name} does not replay {new JournalItem(id, dropped)}. Set its replay-filter.mode = off.");
         }
 
         return events.ConvertAll(CopiedEvent (next) => next.Payload is Tagged tagged

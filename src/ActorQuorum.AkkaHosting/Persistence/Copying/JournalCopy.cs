@@ -36,7 +36,7 @@ public sealed class JournalCopy
         from.Check();
         to.Check();
         var counter = new CopyCounter(system.Log, options);
-        if (options.CopiesObjects || from.UsesOnlyMemory)
+        if (options.CopiesObjects || from.UsesOnlyMemory || to.UsesOnlyMemory)
         {
             var run = new CopyRun((ExtendedActorSystem)system, options, counter, copiesBytes: false, cancellationToken);
             return await run.RunAsync().ConfigureAwait(false);
@@ -48,7 +48,8 @@ public sealed class JournalCopy
         // The source can name serializers that the caller no longer has. Each one shows only in an error.
         for (HashSet<int> moreIds = []; ; counter.BeginAgain())
         {
-            var bytes = ByteSystem.Start((ExtendedActorSystem)system, moreIds, from.UsesQuorum || to.UsesQuorum);
+            var bytes = ByteSystem.Start(
+                (ExtendedActorSystem)system, [options.From.Journal, options.To.Journal], moreIds, from.UsesQuorum || to.UsesQuorum);
             try
             {
                 return await new CopyRun(bytes, options, counter, copiesBytes: true, cancellationToken).RunAsync().ConfigureAwait(false);

@@ -18,6 +18,9 @@ internal sealed class ObjectComparison
     private static IEnumerable<FieldInfo> ListFields(Type? type) =>
         type is null ? [] : type.GetFields(OwnFields).Concat(ListFields(type.BaseType));
 
+    /// <summary>The types that the compiler makes for collection expressions have a name that C# cannot write.</summary>
+    private static bool IsOfLibrary(Type type) => type.Name.StartsWith('<') || type.Namespace?.Split('.')[0] is "System" or "Microsoft";
+
     private static bool IsUnordered(object items) => items is IDictionary || Array.Exists(
         items.GetType().GetInterfaces(), type => type.IsGenericType && type.GetGenericTypeDefinition() == typeof(ISet<>));
 
@@ -34,14 +37,15 @@ internal sealed class ObjectComparison
         return isSame;
     }
 
-    /// <summary>The fields of a collection also say how it was built, so only its items count.</summary>
+    private bool CompareFields(object left, object right, IEnumerable<FieldInfo> fields) =>
+        left.GetType() == right.GetType() && fields.All(field => Compare(field.GetValue(left), field.GetValue(right)));
+
+    /// <summary>The fields of .NET's collections also say how they were built, so only their items count.</summary>
     private bool CompareParts(object left, object right)
     {
-        if (left is not IEnumerable items || right is not IEnumerable others)
-        {
-            return left.GetType() == right.GetType()
-                && ListFields(left.GetType()).All(field => Compare(field.GetValue(left), field.GetValue(right)));
-        }
+        if (left is not IEnumerable items || right is not IEnumerable others) return CompareFields(left, right, ListFields(left.GetType()));
+        var ownFields = ListFields(left.GetType()).Where(field => !IsOfLibrary(field.DeclaringType!)).ToList();
+        if (ownFields.Count > 0 && !CompareFields(left, right, ownFields)) return false;
 
         var rest = new LinkedList<object?>(others.Cast<object?>());
         var isUnordered = IsUnordered(left);

@@ -106,9 +106,11 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         }
     }
 
+    /// <summary>An actor that has stopped has the type <see cref="ActorBase"/>.</summary>
     private static bool MayBePersistent(IActorRef writer) => writer switch
     {
-        ActorRefWithCell local => local.Underlying.Props?.Type is not { } type || type.IsAssignableTo(typeof(Eventsourced)),
+        ActorRefWithCell local => local.Underlying.Props?.Type is not { } type
+            || type == typeof(ActorBase) || type.IsAssignableTo(typeof(Eventsourced)),
         _ => writer is IActorRefScope { IsLocal: false },
     };
 
