@@ -9,6 +9,7 @@ internal static class EtcdErrors
     /// <summary>A reason for a timeout, which does not mean that the quorum is lost.</summary>
     public const string IndexDamaged = "the key index on this member's disk is damaged";
 
+    public const string Malformed = "grpc: error unmarshalling request: the bytes are not a valid message of this kind";
     public const string NoSpace = "etcdserver: mvcc: database space exceeded";
     public const string NoSuchLease = "etcdserver: requested lease not found";
     public const string NoUser = "etcdserver: user name is empty";

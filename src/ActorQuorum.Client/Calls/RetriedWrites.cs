@@ -75,7 +75,9 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
         StatusCode.FailedPrecondition => e.Message != NeedsUpgrade,
-        _ => e.Message == "etcdserver: key not found",
+
+        // Version 0.9 takes a strict append for malformed, in every attempt.
+        _ => e.Message is "etcdserver: key not found" or EtcdErrors.Malformed,
     };
 
     /// <summary>

@@ -53,8 +53,7 @@ internal sealed record Refusal(int Code, string Error)
     /// <summary>A txn puts a key twice, or puts and deletes it.</summary>
     public static Refusal DuplicateKey { get; } = new(InvalidArgument, "etcdserver: duplicate key given in txn request");
 
-    public static Refusal MalformedMessage { get; } =
-        new(Internal, "grpc: error unmarshalling request: the bytes are not a valid message of this kind");
+    public static Refusal MalformedMessage { get; } = new(Internal, EtcdErrors.Malformed);
 
     public static Refusal AnswerTooLarge { get; } = new(
         ResourceExhausted,
