@@ -122,6 +122,8 @@ internal sealed class DataDirectory : IDisposable
             if (files.List(path).Contains(IdentityFile.Name))
                 throw new DataDirectoryException($"{path} is already the data directory of a node. {Advice}");
 
+            if (RestoreMark.Exists(files, path)) EraDirectories.Delete(files, path, RestoreMark.Era);
+
             // Even without an identity file, a log may still be needed.
             string[] found = [.. EraDirectories.FindData(files, path), .. files.List(path).Where(name => name == JoinFile.Name)];
             return found.Length == 0
@@ -176,6 +178,7 @@ internal sealed class DataDirectory : IDisposable
         }
 
         IdentityFile identity = ReadIdentityAndCheckFormats(files, path);
+        if (RestoreMark.Exists(files, path)) RestoreMark.Remove(files, path);
         if (identity.ConfiguredClusterId != clusterId || identity.Member != member || identity.MemberName != memberName)
         {
             throw new DataDirectoryException(

@@ -65,6 +65,8 @@ internal static class EraDirectories
     public static void ThrowIfDataExists(IFileSystem files, string root)
     {
         EtcdDirectory.ThrowIfFound(files, root, nodeName: null);
+        if (RestoreMark.Exists(files, root))
+            throw new DataDirectoryException($"A restore into {root} was interrupted. Run it again, or move the whole directory away.");
         if (FindData(files, root) is not { Count: > 0 } found) return;
         throw new DataDirectoryException(
             $"The data directory {root} has data in {string.Join(" and ", found)}, but no identity: "

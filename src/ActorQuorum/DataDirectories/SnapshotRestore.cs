@@ -26,7 +26,7 @@ namespace ActorQuorum.DataDirectories;
 /// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
 internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Func<ulong> newIncarnation)
 {
-    private const int Era = 1;
+    private const int Era = RestoreMark.Era;
 
     private readonly ClusterIdentity _configured = ClusterIdentity.Create(options);
 
@@ -141,7 +141,11 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
 
         private string Scratch => Path.Combine(options.DataDirectory, "unpacked");
 
-        public void Lock() => _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+        public void Lock()
+        {
+            _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+            RestoreMark.Create(files, options.DataDirectory);
+        }
 
         public BackupFile Read(IFile snapshot, string path)
         {
@@ -158,8 +162,12 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
 
         public void Dispose()
         {
+            using var held = _lock;
+            if (held is null) return;
             if (_hasScratch) EraDirectories.DeleteFiles(files, Scratch);
-            _lock?.Dispose();
+            var root = options.DataDirectory;
+            var isPartial = !files.List(root).Contains(IdentityFile.Name) && EraDirectories.FindData(files, root).Count > 0;
+            if (!isPartial) RestoreMark.Remove(files, root);
         }
 
         private ValueStore OpenScratch()

@@ -42,6 +42,31 @@ public sealed class RestoredClusterTests
     }
 
     [Fact]
+    public void A_restore_that_is_interrupted_at_any_step_can_be_run_again()
+    {
+        var options = CreateOptions(s_names);
+        var whole = new SimulatedDisk(1);
+        var clusterId = Restore(whole, options);
+        for (var steps = 0; steps < whole.Steps; steps++)
+        {
+            foreach (var mode in Enum.GetValues<CrashMode>())
+            {
+                var disk = new SimulatedDisk((ulong)steps + 1);
+                disk.LosePowerAfter(steps);
+                Record.Exception(() => Restore(disk, options)).ShouldNotBeNull();
+                disk.Crash(mode);
+
+                if (!disk.ListIfExists(options.DataDirectory).Contains(IdentityFile.Name)) Restore(disk, options);
+
+                var store = new KeyValueStore();
+                using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
+                (storage.ClusterId, store.Revision).ShouldBe((clusterId, 7), $"{steps} steps, {mode}");
+                RestoreMark.Exists(disk, options.DataDirectory).ShouldBeFalse();
+            }
+        }
+    }
+
+    [Fact]
     public void The_cluster_id_depends_on_the_file_the_names_and_the_options_but_not_on_addresses()
     {
         var options = CreateOptions(s_names);

@@ -57,7 +57,9 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
             $"The database has {output.Length} bytes. etcd refuses writes at 2 GiB, so raise its --quota-backend-bytes. "
             + "Its makers advise at most 8 GiB.");
         WarnIf(largestBytes > RequestBytes, $"A key has {largestBytes} bytes with its value. Raise etcd's --max-request-bytes.");
-        WarnIf(view.Keys.Leases.All.Any(lease => lease.Id < 0), "A lease has a negative id. etcd 3.4 forgets it, and keeps its keys.");
+        WarnIf(
+            view.Keys.Leases.All.Any(lease => lease.Id < 0),
+            "A lease has a negative id. Some versions of etcd forget it, and keep its keys.");
         WarnIf(!view.Alarms.IsEmpty, "The cluster had an alarm, which is left out. Check that the backup is from a healthy member.");
         return _warnings;
     }

@@ -90,7 +90,7 @@ public sealed class SeededMoveTests
         for (var run = 0; run < 2; run++)
         {
             var again = await CliProcess.RunAsync(CliProcess.Start(HeapBytes, command));
-            if (again.ExitCode != 0) again.Errors.ShouldMatch("already|not empty");
+            if (again.ExitCode != 0) again.Errors.ShouldMatch("already");
         }
     }
 
