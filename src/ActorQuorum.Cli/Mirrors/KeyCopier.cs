@@ -12,7 +12,7 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
 
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
-    private readonly Dictionary<long, long> _ttlSeconds = [];
+    public SourceLeases Leases { get; } = new(source);
 
     /// <summary>The number of the wanted keys in the last comparison.</summary>
     public long Keys { get; private set; }
@@ -20,31 +20,14 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     /// <summary>An interrupted end can have left leases in the target.</summary>
     public static bool IsCopy(KeyValue wanted, KeyValue actual) => wanted.Value == actual.Value && actual.Lease == 0;
 
-    /// <summary>Returns the source's revision, if the source still has the history that the target was copied from.</summary>
-    /// <remarks>An etcd that was emptied or restored can keep its cluster id. The target may then be the only good copy.</remarks>
-    public async Task<long> CheckSourceAsync()
-    {
-        var header = await source.ReadHeaderAsync();
-        var problem = header.ClusterId != state.Source ? "is another cluster now, so it was restored or replaced"
-            : header.Revision < state.Revision ? $"has gone back from revision {state.Revision} to {header.Revision}, so it has lost data"
-            : state.Witness is { } witness && await source.ContradictsAsync(witness)
-                ? $"has another history at revision {witness.Revision}, so it was restored or replaced"
-            : null;
-        return problem is null ? header.Revision : throw new CommandFailedException(
-            ExitCode.Failed,
-            $"the source {problem}. The target keeps its keys. To use them, add --finish --without-source. "
-            + "To mirror this source, use an empty target and a new --state.");
-    }
-
     /// <summary>Makes all keys of the target equal to those of the source, and returns the number of changes.</summary>
     /// <param name="revision">The source's revision. With zero, each page is the newest.</param>
     public async Task<long> RepairAsync(long revision)
     {
-        // A lease's id can be used again, with another time.
-        _ttlSeconds.Clear();
         notes.BeginRound();
         await target.TakeOverAsync();
-        var wanted = source.ReadAsync(revision).Select(async (KeyValue pair, CancellationToken _) => await NoteAsync(pair));
+        var wanted = source.ReadPagesAsync(revision)
+            .SelectMany((IReadOnlyCollection<KeyValue> page, CancellationToken _) => NoteAsync(page, mayForget: revision == 0));
         var changed = await target.WriteAsync(CompareAsync(wanted, target.ReadAsync(), IsCopy), notes.Flush);
         notes.EndRound();
         Console.WriteLine($"Compared {Keys} keys, and changed {changed} in the target.");
@@ -54,7 +37,7 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     /// <summary>Applies the last change of each of some keys. A key's note lasts for at least as long as the target has the key.</summary>
     public async Task ApplyAsync(IReadOnlyCollection<KeyValue> changes)
     {
-        foreach (var pair in changes.Where(pair => pair.Version > 0)) await NoteAsync(pair);
+        await NoteAsync([.. changes.Where(pair => pair.Version > 0)], mayForget: true);
         var operations = changes.Select(pair => pair.Version > 0 ? Copy(pair) : MirrorSide.Delete(pair.Key));
         await target.WriteAsync(operations.ToAsyncEnumerable(), notes.Flush);
         foreach (var pair in changes.Where(pair => pair.Version == 0)) notes.Set(pair.Key, default);
@@ -89,19 +72,13 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
         : throw new CommandFailedException(
             ExitCode.Failed, "the source has keys of Akka.Persistence, which depend on their revisions. Move it with a snapshot instead.");
 
-    private async ValueTask<KeyValue> NoteAsync(KeyValue pair)
+    private async ValueTask<IEnumerable<KeyValue>> NoteAsync(IReadOnlyCollection<KeyValue> pairs, bool mayForget)
     {
-        if (pair.ModRevision > (state.Witness?.Revision ?? 0) && pair.Key.Length <= Witness.MaxKeyBytes) state.Witness = Witness.Of(pair);
-        notes.Set(pair.Key, pair.Lease == 0 ? default : new(pair.Lease, await GetTtlAsync(pair.Lease)));
-        return pair;
-    }
-
-    private async ValueTask<long> GetTtlAsync(long lease)
-    {
-        if (_ttlSeconds.TryGetValue(lease, out var known)) return known;
-        if (_ttlSeconds.Count == MaxKnownLeases) _ttlSeconds.Clear();
-        var ttlSeconds = await source.ReadTtlAsync(lease);
-        if (ttlSeconds > 0) _ttlSeconds[lease] = ttlSeconds;
-        return ttlSeconds;
+        if (mayForget && Leases.Count > MaxKnownLeases) Leases.Forget();
+        await Leases.ReadAsync(pairs.Select(pair => pair.Lease));
+        foreach (var pair in pairs) notes.Set(pair.Key, pair.Lease == 0 ? default : new(pair.Lease, Leases.GetTtl(pair.Lease)));
+        if (pairs.MaxBy(pair => pair.ModRevision) is { } newest && newest.ModRevision > (state.Witness?.Revision ?? 0))
+            state.Witness = Witness.Of(newest);
+        return pairs;
     }
 }

@@ -21,14 +21,17 @@ internal sealed class LeaseNotes : IDisposable
     private readonly string _path;
     private readonly Dictionary<UInt128, (NotedLease Lease, int Round)> _byKey = [];
     private readonly MemoryStream _unwritten = new();
-    private FileStream _file;
+
+    /// <summary>Null until there is something to write, so that a missing file is still missing after a failed run.</summary>
+    private FileStream? _file;
     private int _round;
 
     public LeaseNotes(string path)
     {
         _path = path;
         WasMissing = !File.Exists(path);
-        _file = Open(path, FileMode.OpenOrCreate);
+        if (WasMissing) return;
+        _file = Open(path, FileMode.Open);
         var reader = new BufferedStream(_file);
         var record = new byte[RecordBytes];
         while (reader.ReadAtLeast(record, RecordBytes, throwOnEndOfStream: false) == RecordBytes)
@@ -42,6 +45,9 @@ internal sealed class LeaseNotes : IDisposable
     }
 
     public bool WasMissing { get; }
+
+    /// <summary>The number of keys with a lease.</summary>
+    public int Count => _byKey.Count;
 
     public IEnumerable<NotedLease> Leases => _byKey.Values.Select(note => note.Lease).Distinct();
 
@@ -70,6 +76,12 @@ internal sealed class LeaseNotes : IDisposable
     public void Flush()
     {
         if (_unwritten.Length == 0) return;
+        if (_file is null)
+        {
+            Rewrite();
+            return;
+        }
+
         _unwritten.WriteTo(_file);
         _unwritten.SetLength(0);
         _file.Flush(flushToDisk: true);
@@ -78,7 +90,7 @@ internal sealed class LeaseNotes : IDisposable
 
     public void Dispose()
     {
-        _file.Dispose();
+        _file?.Dispose();
         _unwritten.Dispose();
     }
 
@@ -110,7 +122,7 @@ internal sealed class LeaseNotes : IDisposable
             output.Flush(flushToDisk: true);
         }
 
-        _file.Dispose();
+        _file?.Dispose();
         File.Move(part, _path, overwrite: true);
         PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(_path))!);
         _file = Open(_path, FileMode.Open);

@@ -9,18 +9,19 @@ namespace ActorQuorum.Cli.Mirrors;
 /// <summary>Ends a mirror: it gives the keys in the target their leases, and then records that the target belongs to its clients.</summary>
 internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNotes notes)
 {
-    private static readonly ParallelOptions s_leaseCalls = new() { MaxDegreeOfParallelism = 16 };
+    private static readonly ParallelOptions s_leaseCalls = new() { MaxDegreeOfParallelism = 64 };
     private static readonly TimeSpan s_renewalCheckPeriod = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The time to live of each lease. Zero if it has ended in the source.</summary>
     private readonly ConcurrentDictionary<long, long> _ttlSeconds = [];
     private readonly ConcurrentDictionary<long, long> _renewedAt = [];
     private long _expiredKeys;
+    private long _leasedKeys;
 
     /// <summary>Copies the rest, and verifies it.</summary>
-    public async Task FinishAsync(MirrorSide source, KeyCopier copier)
+    public async Task FinishAsync(MirrorSide source, KeyCopier copier, SourceCheck history)
     {
-        var revision = await copier.CheckSourceAsync();
+        var revision = await history.CheckAsync();
         state.Save(revision, isComplete: false);
         if (await copier.RepairAsync(revision) > 0)
         {
@@ -28,16 +29,20 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
             if (await differences.FirstOrDefaultAsync() is { } change) throw NotVerified(change, "target");
         }
 
+        var living = (await source.ListLeasesAsync()).ToList();
+        await copier.Leases.ReadAsync(living);
+        foreach (var lease in notes.Leases) _ttlSeconds[lease.Id] = 0;
+        foreach (var id in living) _ttlSeconds[id] = copier.Leases.GetTtl(id);
+
         // Leases go on expiring after the clients have stopped.
         var keys = copier.Keys;
-        if (await copier.CheckSourceAsync() != revision)
+        if (await history.CheckAsync() != revision)
         {
             var later = copier.CompareAsync(source.ReadAsync(), source.ReadAsync(revision), static (now, then) => now.Equals(then));
             _expiredKeys = await target.WriteAsync(later.Select(change => IsExpiry(change) ? change : throw NotVerified(change, "source")));
+            foreach (var id in living.Except(await source.ListLeasesAsync())) _ttlSeconds[id] = 0;
         }
 
-        var leases = notes.Leases.Select(lease => lease.Id).Union(await source.ListLeasesAsync());
-        await Parallel.ForEachAsync(leases, s_leaseCalls, async (id, _) => _ttlSeconds[id] = await source.ReadTtlAsync(id));
         await EndAsync(revision);
         Console.WriteLine($"Verified: the target equals revision {revision} of the source. Keys: {keys}. Leases: {_renewedAt.Count}.");
         ReportEnd();
@@ -46,6 +51,14 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
     /// <summary>Uses what the target has, and says what may be missing.</summary>
     public async Task FinishWithoutSourceAsync()
     {
+        if (notes.WasMissing)
+        {
+            throw new CommandFailedException(
+                ExitCode.Failed,
+                $"{state.Path}.leases is missing, so no key would get its lease, and none would expire. Version 0.9 did not write it. "
+                + "To finish anyway, create it as an empty file, and delete those keys yourself.");
+        }
+
         var wasComplete = state.IsComplete;
         foreach (var (id, ttlSeconds) in notes.Leases) _ttlSeconds[id] = Math.Max(ttlSeconds, _ttlSeconds.GetValueOrDefault(id));
         await EndAsync(state.Revision);
@@ -53,9 +66,9 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         Console.WriteLine(wasComplete
             ? $"The target has all changes up to revision {state.Revision} of the source. Later ones can be missing, or applied in part."
             : $"The mirror was comparing all keys with revision {state.Revision} of the source. Any key can be missing or out of date.");
-        Console.WriteLine(notes.WasMissing
-            ? $"{state.Path}.leases was missing, so no key has a lease. Delete the keys that should expire."
-            : "Leases without keys are missing, so their clients must grant new ones.");
+        if (notes.Count - _leasedKeys is > 0 and var lacking)
+            Console.WriteLine($"Keys with a lease that the target lacks: {lacking}. An earlier attempt may have let their lease end.");
+        Console.WriteLine("Leases without keys are missing, so their clients must grant new ones.");
         ReportEnd();
     }
 
@@ -90,6 +103,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
     {
         var id = notes.Find(key).Id;
         if (id == 0) return null;
+        _leasedKeys++;
         if (_ttlSeconds[id] > 0) return new() { RequestPut = new() { Key = key, Lease = id, IgnoreValue = true } };
         _expiredKeys++;
         return MirrorSide.Delete(key);

@@ -11,7 +11,7 @@ namespace ActorQuorum.Cli.Mirrors;
 /// Keeps the target equal to the source. It trusts only one unbroken watch, and compares all keys before each. While it is not connected,
 /// either side can be restored or changed.
 /// </summary>
-internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, MirrorState state, KeyCopier copier)
+internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, MirrorState state, KeyCopier copier, SourceCheck history)
 {
     private const int MaxWaitingAnswers = 1024;
     private const int AnswerBytes = 16 << 10;
@@ -30,11 +30,12 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         while (true)
         {
             // Pages can be newer than this revision. The watch repeats their changes, and ends at the same values.
-            var revision = await copier.CheckSourceAsync();
+            var revision = await history.CheckAsync();
             state.Save(revision, isComplete: false);
+            copier.Leases.Forget();
             await copier.RepairAsync(revision: 0);
             state.Save(revision);
-            await copier.CheckSourceAsync();
+            await history.CheckAsync();
             Console.WriteLine($"{await WatchAsync(stop)} Comparing all keys.");
             await Task.Delay(s_reportPeriod, stop);
         }
@@ -140,6 +141,8 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
             var (theirs, own) = (await source.CountAsync(), await target.CountAsync());
             if (theirs.Header.Revision != state.Revision) return null;
             if (theirs.Count != own.Count) return $"The source has {theirs.Count} keys, and the target has {own.Count}.";
+            state.Census = new(state.Revision, theirs.Count);
+            state.Save(state.Revision);
         }
 
         _lastLine = line;

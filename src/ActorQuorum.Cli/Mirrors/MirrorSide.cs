@@ -32,6 +32,9 @@ internal sealed class MirrorSide(string option, EndpointGroup endpoints, Endpoin
     /// <summary>The cluster and its revision if only the mirror has written since <see cref="TakeOverAsync"/>.</summary>
     private (ulong ClusterId, long Revision) _expected;
 
+    /// <summary>Checks the header of each page, because a cluster can be replaced while the mirror repeats a read.</summary>
+    public Action<ResponseHeader>? CheckPage { get; set; }
+
     public static RequestOp Put(KeyValue pair) => new() { RequestPut = new() { Key = pair.Key, Value = pair.Value } };
 
     public static RequestOp Delete(ByteString key) => new() { RequestDeleteRange = new() { Key = key } };
@@ -41,32 +44,35 @@ internal sealed class MirrorSide(string option, EndpointGroup endpoints, Endpoin
 
     public async Task<ResponseHeader> ReadHeaderAsync() => (await RangeAsync(new() { Key = s_zero, CountOnly = true })).Header;
 
-    public Task<RangeResponse> CountAsync() => RangeAsync(new() { Key = s_zero, RangeEnd = s_zero, CountOnly = true });
+    public static RangeRequest CountAt(long revision) => new() { Key = s_zero, RangeEnd = s_zero, CountOnly = true, Revision = revision };
 
-    /// <summary>After a compaction, only a key that has not changed since can tell.</summary>
-    public async Task<bool> ContradictsAsync(Witness witness)
+    public Task<RangeResponse> CountAsync() => RangeAsync(CountAt(revision: 0));
+
+    /// <summary>Returns null if the revision is compacted, or is still to come.</summary>
+    public async Task<RangeResponse?> TryRangeAsync(RangeRequest request)
     {
-        if ((await ReadHeaderAsync()).Revision < witness.Revision) return true;
         try
         {
-            return (await RangeAsync(new() { Key = witness.Key, Revision = witness.Revision })).Kvs is not [var then]
-                || Witness.Of(then) != witness;
+            return await RangeAsync(request);
         }
         catch (CommandFailedException e) when (e.InnerException is CallFailedException { Status.StatusCode: StatusCode.OutOfRange })
         {
-            return (await RangeAsync(new() { Key = witness.Key })).Kvs is [var now]
-                && now.ModRevision <= witness.Revision && Witness.Of(now) != witness;
+            return null;
         }
     }
 
     /// <summary>Lists all keys in order. With revision zero, each page is the newest.</summary>
-    public async IAsyncEnumerable<KeyValue> ReadAsync(long revision = 0, bool keysOnly = false)
+    public IAsyncEnumerable<KeyValue> ReadAsync(long revision = 0, bool keysOnly = false) =>
+        ReadPagesAsync(revision, keysOnly).SelectMany(page => page);
+
+    public async IAsyncEnumerable<IReadOnlyCollection<KeyValue>> ReadPagesAsync(long revision, bool keysOnly = false)
     {
         var request = new RangeRequest { Key = s_zero, RangeEnd = s_zero, Revision = revision, Limit = 8, KeysOnly = keysOnly };
         while (true)
         {
             var page = await ReadPageAsync(request);
-            foreach (var pair in page.Kvs) yield return pair;
+            CheckPage?.Invoke(page.Header);
+            yield return page.Kvs;
             if (!page.More) yield break;
             request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
             var largestBytes = page.Kvs.Max(pair => pair.CalculateSize());

@@ -11,20 +11,26 @@ namespace ActorQuorum.Cli.Mirrors;
 /// <summary>A version of a key that the mirror has copied. A source that has another one in its place has another history.</summary>
 internal sealed record Witness(ByteString Key, long Revision, ulong Digest)
 {
-    /// <summary>A longer key would not fit into the state file.</summary>
+    /// <summary>A longer key is cut, so that it fits into the state file.</summary>
     public const int MaxKeyBytes = 256;
 
-    public static Witness Of(KeyValue pair) =>
-        new(pair.Key, pair.ModRevision, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(pair.ToByteArray())));
+    public static Witness Of(KeyValue pair) => new(
+        ByteString.CopyFrom(pair.Key.Span[..Math.Min(pair.Key.Length, MaxKeyBytes)]), pair.ModRevision,
+        BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(pair.ToByteArray())));
 }
+
+/// <summary>How many keys the source had at a revision. It shows lost deletes, which leave no <see cref="Witness"/>.</summary>
+internal sealed record Census(long Revision, long Keys);
 
 /// <summary>
 /// The file that proves that the target's keys are the mirror's own. It has one line: the ids of both clusters, the source's revision that
-/// the target has reached, <see cref="EndedAt"/>, and any <see cref="Witness"/>. The line fits into one sector, so it is never torn.
+/// the target has reached, <see cref="EndedAt"/>, any <see cref="Witness"/> and <see cref="Census"/>, and perhaps the word "replaced". The
+/// line fits into one sector, so it is never torn.
 /// </summary>
 internal sealed class MirrorState : IDisposable
 {
     private const int LineBytes = 512;
+    private const string ReplacedWord = "replaced";
 
     private readonly FileStream _file;
 
@@ -63,10 +69,24 @@ internal sealed class MirrorState : IDisposable
 
     public Witness? Witness { get; set; }
 
+    public Census? Census { get; set; }
+
+    /// <summary>Whether the source was found to have another history.</summary>
+    public bool IsSourceReplaced { get; private set; }
+
+    public void SaveSourceAsReplaced()
+    {
+        IsSourceReplaced = true;
+        Save(Revision, IsComplete);
+        _file.Flush(flushToDisk: true);
+    }
+
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
     {
         var line = $"mirror {Source:x16} {Target:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
         if (Witness is { } witness) line += $" {witness.Key.ToBase64()} {witness.Revision:x} {witness.Digest:x}";
+        if (Census is { } census) line += $" {census.Revision:x} {census.Keys:x}";
+        if (IsSourceReplaced) line += $" {ReplacedWord}";
         _file.Position = 0;
         _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
         _file.SetLength(LineBytes);
@@ -87,15 +107,18 @@ internal sealed class MirrorState : IDisposable
 
     private bool TryRead(string[] words)
     {
-        if (words is not ["mirror", var source, var target, var reached, var ended, .. { Length: 0 or 3 } rest]) return false;
+        IsSourceReplaced = words is [.., ReplacedWord];
+        if (IsSourceReplaced) words = words[..^1];
+        if (words is not ["mirror", var source, var target, var reached, var ended, .. { Length: 0 or 2 or 3 or 5 } rest]) return false;
         try
         {
             Source = ReadHex(source);
             Revision = long.Parse(reached.TrimStart('-'), CultureInfo.InvariantCulture);
             IsComplete = reached.StartsWith('+');
             EndedAt = long.Parse(ended, CultureInfo.InvariantCulture);
-            if (rest is [var key, var revision, var digest])
+            if (rest is [var key, var revision, var digest, ..])
                 Witness = new(ByteString.FromBase64(key), (long)ReadHex(revision), ReadHex(digest));
+            if (rest.Length is 2 or 5) Census = new((long)ReadHex(rest[^2]), (long)ReadHex(rest[^1]));
             return ReadHex(target) == Target;
         }
         catch (Exception e) when (e is FormatException or OverflowException)

@@ -89,8 +89,9 @@ internal static class MirrorCommand
 
         using var notes = new LeaseNotes($"{state.Path}.leases");
         var copier = new KeyCopier(source, target, state, notes);
-        if (finishes) await new MirrorFinish(target, state, notes).FinishAsync(source, copier);
-        else await new MirrorFollower(source, target, state, copier).FollowAsync(stop);
+        var history = new SourceCheck(source, state);
+        if (finishes) await new MirrorFinish(target, state, notes).FinishAsync(source, copier, history);
+        else await new MirrorFollower(source, target, state, copier, history).FollowAsync(stop);
     }
 
     private static Option<string?> Add(Command command, string name, string value, string description, bool isRequired = false)

@@ -78,11 +78,35 @@ public sealed class MirrorTests
         await etcd.StartAsync();
         await RunAsync(from, "put a 1", "put a 2", "put a 3", "put a 4");
         (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("another history at revision 4");
+        await RunAsync(from, "put a 5", "compact 6");
+        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("was restored or replaced");
         await etcd.StopAsync();
 
         (await CliProcess.SucceedAsync([.. mirror, "--finish", "--without-source"])).Output.ShouldMatch("(?s)NOT verified.*revision 4");
         (await RunAsync(to, "get a z")).ShouldBe("freed\n2\nleased\n1");
         (await RunAsync(to, $"lease timetolive {lease} --keys")).ShouldMatch(@"TTL.3600s.*\[leased\]");
+    }
+
+    [SkippableTheory]
+    [InlineData(300, "put LONG 2")]
+    [InlineData(1, "del LONG")]
+    public async Task A_restore_is_noticed_after_a_long_key_or_a_delete(int keyBytes, string lostChange)
+    {
+        Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
+        await using var etcd = new RealEtcd();
+        await using var cluster = new RealCluster(1);
+        await Task.WhenAll(etcd.StartAsync(), cluster.StartAsync());
+        var (from, key) = (etcd.ClientAddress, new string('k', keyBytes));
+        string[] mirror = ["mirror", "--from", from, "--to", cluster.Endpoints, "--state", Path.Combine(cluster.Folder, "state")];
+        await RunAsync(from, $"put {key} 1", lostChange.Replace("LONG", key, StringComparison.Ordinal));
+        await using (var following = CliProcess.Start(mirror)) await following.WaitForOutputAsync("At revision 3 of the source, 0 behind");
+
+        await etcd.StopAsync();
+        Directory.Delete(etcd.DataDirectory, recursive: true);
+        await etcd.StartAsync();
+        await RunAsync(from, $"put {key} 1", $"put {key} other");
+
+        (await CliProcess.RunAsync(mirror)).Errors.ShouldContain("another history at revision 3");
     }
 
     [SkippableFact]

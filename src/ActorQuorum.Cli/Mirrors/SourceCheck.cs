@@ -1,0 +1,81 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Keys;
+using ActorQuorum.Etcd;
+
+namespace ActorQuorum.Cli.Mirrors;
+
+/// <summary>
+/// Stops a mirror whose source no longer has the history that the target was copied from. The target may then be the only good copy. An
+/// etcd that was emptied or restored can keep its cluster id.
+/// </summary>
+internal sealed class SourceCheck
+{
+    /// <summary>One transaction can write several keys that begin with the start of a long one.</summary>
+    private const int MaxCandidates = 8;
+
+    private readonly MirrorSide _source;
+    private readonly MirrorState _state;
+    private long _highestRevision;
+
+    public SourceCheck(MirrorSide source, MirrorState state)
+    {
+        _source = source;
+        _state = state;
+        _highestRevision = state.Revision;
+        source.CheckPage = Check;
+    }
+
+    /// <summary>Returns the source's revision.</summary>
+    public async Task<long> CheckAsync()
+    {
+        if (_state.IsSourceReplaced)
+            throw Stop($"was restored or replaced. If only --from was wrong, delete the last word in {_state.Path}");
+        var header = await _source.ReadHeaderAsync();
+        Check(header);
+        if (_state.Witness is { } witness && await ContradictsAsync(witness)) throw OtherHistoryAt(witness.Revision);
+        if (_state.Census is { } census && (await _source.TryRangeAsync(MirrorSide.CountAt(census.Revision)))?.Count is { } keys
+            && keys != census.Keys)
+            throw OtherHistoryAt(census.Revision);
+        return header.Revision;
+    }
+
+    private static CommandFailedException Stop(string problem) => new(
+        ExitCode.Failed,
+        $"the source {problem}. The target keeps its keys. To use them, add --finish --without-source. "
+        + "To mirror this source, use an empty target and a new --state.");
+
+    private CommandFailedException OtherHistoryAt(long revision) =>
+        StopForGood($"has another history at revision {revision}, so it was restored or replaced");
+
+    private async Task<bool> ContradictsAsync(Witness witness)
+    {
+        var request = new RangeRequest { Key = witness.Key, Revision = witness.Revision, Limit = MaxCandidates };
+        var isCut = witness.Key.Length == Witness.MaxKeyBytes;
+        if (isCut)
+        {
+            request.RangeEnd = KeyRange.EndOfPrefix(witness.Key);
+            request.MinModRevision = witness.Revision;
+        }
+
+        if (await _source.TryRangeAsync(request) is { } then) return !then.More && !then.Kvs.Any(pair => Witness.Of(pair) == witness);
+
+        // After a compaction, only a key that has not changed since can tell.
+        return !isCut && (await _source.TryRangeAsync(new() { Key = witness.Key }))?.Kvs is [var now]
+            && now.ModRevision <= witness.Revision && Witness.Of(now) != witness;
+    }
+
+    private void Check(ResponseHeader header)
+    {
+        if (header.ClusterId != _state.Source) throw Stop("is another cluster now, so it was restored or replaced");
+        if (header.Revision < _highestRevision)
+            throw StopForGood($"has gone back from revision {_highestRevision} to {header.Revision}, so it has lost data");
+        _highestRevision = header.Revision;
+    }
+
+    /// <summary>Later writes and compactions in the source would remove the evidence.</summary>
+    private CommandFailedException StopForGood(string problem)
+    {
+        _state.SaveSourceAsReplaced();
+        return Stop(problem);
+    }
+}

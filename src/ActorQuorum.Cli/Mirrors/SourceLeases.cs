@@ -1,0 +1,23 @@
+using System.Collections.Concurrent;
+
+namespace ActorQuorum.Cli.Mirrors;
+
+/// <summary>The times that the source's leases were granted for. It asks for many at once, because they expire meanwhile.</summary>
+internal sealed class SourceLeases(MirrorSide source)
+{
+    private static readonly ParallelOptions s_calls = new() { MaxDegreeOfParallelism = 64 };
+
+    private readonly ConcurrentDictionary<long, long> _ttlSeconds = [];
+
+    public int Count => _ttlSeconds.Count;
+
+    /// <summary>Returns zero for a lease that had ended, or was not read.</summary>
+    public long GetTtl(long id) => _ttlSeconds.GetValueOrDefault(id);
+
+    /// <summary>An id can be used again, with another time.</summary>
+    public void Forget() => _ttlSeconds.Clear();
+
+    public Task ReadAsync(IEnumerable<long> ids) => Parallel.ForEachAsync(
+        ids.Where(id => id != 0 && GetTtl(id) == 0).Distinct().ToList(), s_calls,
+        async (id, _) => _ttlSeconds[id] = await source.ReadTtlAsync(id));
+}
