@@ -33,7 +33,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
     {
         var packed = new MemoryStream();
         stream.CopyTo(packed);
-        if (packed.Length == 0) throw Incomplete;
+        if (packed.Length == 0) return packed;
         var message = new MemoryStream();
         var sizeBytes = Unpack(packed, message) - s_end.Length;
         if (sizeBytes < 0 || !message.GetBuffer().AsSpan(sizeBytes).StartsWith(s_end)) throw Incomplete;
