@@ -15,10 +15,23 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 
     private readonly StoreReader _reader = new(store);
 
-    public async Task DeleteAsync(KeyName id, long to, CancellationToken cancellationToken)
+    /// <param name="id">The persistence id.</param>
+    /// <param name="to">The last sequence number to delete.</param>
+    /// <param name="cancellationToken">Stops the delete.</param>
+    /// <param name="mayExceed">Gets a head that is below <paramref name="to"/>, and says whether the caller can know of that.</param>
+    public async Task DeleteAsync(KeyName id, long to, CancellationToken cancellationToken, Func<long, bool>? mayExceed = null)
     {
+        var head = Head.Decode((await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext()).Entry);
+        if (to > head && mayExceed?.Invoke(head) == false)
+        {
+            throw new QuorumException(
+                QuorumError.Refused,
+                $"the journal ends at sequence number {head}, but this actor deletes up to {to}. The cluster may have been restored, "
+                + "and may lack the snapshot that replaces these events. Restart this actor so that it recovers");
+        }
+
         // Events that are stored during the delete must stay.
-        to = Math.Min(to, Head.Decode((await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext()).Entry));
+        to = Math.Min(to, head);
         if (to <= 0) return;
         var deletes = new DeleteBatch(keys, id, []);
         await foreach (var page in _reader.ReadPagesAsync(keys.Records(id, 0), FirstPageRecords, cancellationToken).AnyContext())

@@ -84,6 +84,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
             plugins.System, new() { From = _old.Ids, To = s_quorum, PersistenceIds = [], Skip = [.. skipped, new("a", 9)] });
 
         counts.Skipped.ShouldBe(skipped);
+        counts.ToString().ShouldContain("event 2 of 'a', event 4 of 'a'");
         plugins.Ids = s_quorum;
         (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBe([1, 3]);
         (await plugins.LoadAsync("a"))!.Snapshot.ShouldBe("kept");
@@ -125,6 +126,29 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
+    public async Task An_id_whose_deleted_events_no_snapshot_replaces_is_counted()
+    {
+        await using var plugins = Start();
+        await plugins.WriteAsync("a", 1, "one", "two", "three");
+        await plugins.DeleteAsync("a", 2);
+        (await JournalCopy.RunAsync(plugins.System, In)).IncompleteIds.ShouldBe(1);
+
+        await plugins.SaveAsync("a", 2, "state");
+
+        (await JournalCopy.RunAsync(plugins.System, In)).IncompleteIds.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_plugin_of_the_wrong_kind_is_named()
+    {
+        await using var plugins = Start();
+        var swapped = new PersistencePlugins(_old.Ids.SnapshotStore!, _old.Ids.Journal, _old.Ids.ReadJournal);
+
+        (await Should.ThrowAsync<ArgumentException>(JournalCopy.RunAsync(plugins.System, new() { From = swapped, To = s_quorum })))
+            .Message.ShouldMatch("From.Journal .* another kind");
+    }
+
+    [Fact]
     public async Task Events_of_a_writer_that_has_returned_are_copied()
     {
         await using var plugins = Start();
@@ -147,9 +171,10 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         var read = Array.ConvertAll(wrappers, wrapper =>
             bytes.Serialization.Deserialize(own.Serialize(wrapper), own.FindSerializerFor(wrapper).Identifier, wrapper.GetType()));
 
-        read[0].ShouldBeOfType<Persistent>().Payload.ShouldBeAssignableTo<StoredPayload>();
+        bytes.Serialization.Serialize(read[0].ShouldBeOfType<Persistent>().Payload.ShouldBeAssignableTo<StoredPayload>())
+            .ShouldBe(own.Serialize(new Note("one")));
         read[1].ShouldBeOfType<Akka.Persistence.Serialization.Snapshot>().Data.ShouldBeAssignableTo<StoredPayload>();
-        read.Select(bytes.Serialization.Serialize).ShouldBe(wrappers.Select(own.Serialize));
+        bytes.Serialization.Serialize(read[1]).ShouldBe(own.Serialize(wrappers[1]));
         await bytes.Terminate();
     }
 

@@ -45,6 +45,27 @@ public sealed class JournalFaultTests(SharedNode shared)
         (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBeEmpty();
     }
 
+    [Theory]
+    [InlineData(false, new long[] { 1, 2 })]
+    [InlineData(true, new long[0])]
+    public async Task An_actor_deletes_beyond_the_journal_only_behind_a_stored_snapshot(bool hasSnapshot, long[] kept)
+    {
+        await using var plugins = new PluginSystem(shared.Store, settings: s_drafts);
+        await plugins.WriteAsync("a", 1, "one", "two");
+        if (hasSnapshot) await plugins.SaveAsync("a", 4, "copied");
+        var notebook = plugins.System.ActorOf(Props.Create(() => new Notebook("a", null)));
+        await notebook.Ask<string>("texts").InTime();
+        var unhandled = new Inbox(plugins.System);
+        plugins.System.EventStream.Subscribe(unhandled.Ref, typeof(Akka.Event.UnhandledMessage));
+
+        Akka.Persistence.Persistence.Instance.Apply(plugins.System).JournalFor(plugins.Ids.Journal)
+            .Tell(new DeleteMessagesTo("a", 4, notebook));
+
+        var answer = (await unhandled.NextAsync()).ShouldBeOfType<Akka.Event.UnhandledMessage>().Message;
+        (answer is DeleteMessagesSuccess).ShouldBe(hasSnapshot);
+        (await plugins.ReplayAsync("a")).SequenceNrs.ShouldBe(kept);
+    }
+
     [Fact]
     public async Task The_last_write_of_an_actor_that_has_stopped_leaves_no_hole()
     {

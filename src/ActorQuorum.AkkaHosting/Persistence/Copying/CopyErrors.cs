@@ -57,9 +57,9 @@ internal static class CopyErrors
         ? new IOException($"Cannot read '{persistenceId}' from {plugin}: {cause.Message}", cause)
         : new InvalidDataException($"Cannot read {item} from {plugin}. Repair it, or add it to Skip. {cause.Message}", cause);
 
-    public static QuorumException TooLarge(QuorumException cause, string plugin, JournalItem item, int maxBytes) => new(
+    public static QuorumException TooLarge(QuorumException cause, string plugin, JournalItem item) => new(
         QuorumError.TooLarge,
-        $"Cannot write {item}, because it exceeds {maxBytes} bytes, or has too many tags. "
-        + $"Raise {plugin}.max-write-size and the nodes' limits.request-size, or add it to Skip.",
+        $"Cannot write {item}. {cause.Message.Split(". ")[0].TrimEnd('.')}. "
+        + $"Raise {plugin}.max-write-size, up to the nodes' limits.request-size, or add it to Skip.",
         cause);
 }

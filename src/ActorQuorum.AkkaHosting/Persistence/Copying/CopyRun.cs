@@ -157,9 +157,10 @@ internal sealed class CopyRun
         if (page.Count == 0 && _copied[id] < highest)
             await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
         var endsEarlier = page.Count > 0 && _source.SkipsEvent(id, highest);
-        await CopySnapshotsAsync(id).ConfigureAwait(false);
-        if ((page is [var first, ..] ? first.Event.SequenceNr - 1 : highest) is > 0 and var deletedTo)
-            await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
+        var newestSnapshot = await CopySnapshotsAsync(id).ConfigureAwait(false);
+        var deletedTo = page is [var first, ..] ? first.Event.SequenceNr - 1 : highest;
+        if (deletedTo > 0) await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
+        if (deletedTo > Math.Max(0, newestSnapshot)) _counter.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
 
         for (var from = 1L; from <= highest;)
         {
@@ -180,7 +181,8 @@ internal sealed class CopyRun
         _counter.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
     }
 
-    private async Task CopySnapshotsAsync(string id)
+    /// <summary>Returns the number of the newest snapshot, or -1.</summary>
+    private async Task<long> CopySnapshotsAsync(string id)
     {
         for (var to = long.MaxValue; await _source.LoadAsync(id, to).ConfigureAwait(false) is { } snapshot; to--)
         {
@@ -205,6 +207,7 @@ internal sealed class CopyRun
         var newest = (await _source.LoadAsync(id, long.MaxValue).ConfigureAwait(false))?.Metadata.SequenceNr ?? -1;
         if (await _to.LoadAsync(id, long.MaxValue).ConfigureAwait(false) is { Metadata.SequenceNr: var last } && last > newest)
             throw Differs(id, $"only the target has snapshot {last}. Delete it there if the source has deleted it");
+        return newest;
     }
 
     private async Task WriteAsync(List<CopiedEvent> events)
@@ -219,22 +222,26 @@ internal sealed class CopyRun
     {
         foreach (var ((source, tags), (target, storedTags)) in expected.Zip(actual))
         {
-            var part = source.SequenceNr != target.SequenceNr ? "the sequence number"
-                : (source.Manifest ?? "") != (target.Manifest ?? "") ? "the manifest"
+            if (source.SequenceNr != target.SequenceNr)
+                throw OnlyOneHas(id, Math.Min(source.SequenceNr, target.SequenceNr), isInSource: source.SequenceNr < target.SequenceNr);
+            var part = (source.Manifest ?? "") != (target.Manifest ?? "") ? "the manifest"
                 : _to.ReadsTags && !tags.SequenceEqual(storedTags) ? "a tag"
                 : ComparePayloads(source.Payload, target.Payload);
             if (part is not null) throw Differs(id, $"{part} of event {source.SequenceNr} is not the same");
         }
 
         if ((expected.Skip(actual.Count).FirstOrDefault() ?? actual.Skip(expected.Count).FirstOrDefault()) is { } lone)
-            throw Differs(id, $"only the {(expected.Count > actual.Count ? "source" : "target")} has event {lone.Event.SequenceNr}");
+            throw OnlyOneHas(id, lone.Event.SequenceNr, isInSource: expected.Count > actual.Count);
         return expected.Zip(actual).Count(pair => pair.First.Event.Timestamp is not 0 and var time && time != pair.Second.Event.Timestamp);
     }
+
+    private InvalidDataException OnlyOneHas(string id, long sequenceNr, bool isInSource) =>
+        Differs(id, $"only the {(isInSource ? "source" : "target")} has event {sequenceNr}");
 
     private InvalidDataException Differs(string id, string how) => new(
         $"'{id}' differs between {_from.Name} and {_to.Name}: {how}. "
         + "Stop the actors that write to either one, and copy again. "
-        + "Use an empty target if it has events of its own, or a copy by version 0.9, which serialized them again.");
+        + "Use an empty target if it has events of its own, a copy with another Skip, or a copy by version 0.9.");
 
     private ConfiguredCancelableAsyncEnumerable<T> Read<T>(Source<T, Akka.NotUsed> source) =>
         source.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_parallel.CancellationToken).ConfigureAwait(false);

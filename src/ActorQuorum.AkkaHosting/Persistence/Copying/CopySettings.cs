@@ -3,6 +3,7 @@ using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.AkkaHosting.Persistence.Snapshots;
 using Akka.Configuration;
 using Akka.Persistence.Journal;
+using Akka.Persistence.Query;
 using Akka.Persistence.Snapshot;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
@@ -23,8 +24,9 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
     /// <exception cref="ArgumentException">A setting would make the copy fail, or change the events.</exception>
     public void Check()
     {
-        var journal = GetClass(plugins.Journal, nameof(plugins.Journal));
-        if (plugins.SnapshotStore is { } store) GetClass(store, nameof(plugins.SnapshotStore));
+        var journal = GetClass(plugins.Journal, nameof(plugins.Journal), typeof(SnapshotStore), typeof(IReadJournalProvider));
+        if (plugins.SnapshotStore is { } store)
+            GetClass(store, nameof(plugins.SnapshotStore), typeof(AsyncWriteJournal), typeof(IReadJournalProvider));
         if (all.GetConfig(plugins.Journal).GetConfig("event-adapter-bindings") is { IsEmpty: false })
         {
             throw new ArgumentException(
@@ -32,11 +34,14 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
         }
 
         if (plugins.ReadJournal is not { } queries) return;
-        GetClass(queries, nameof(plugins.ReadJournal));
+        GetClass(queries, nameof(plugins.ReadJournal), typeof(AsyncWriteJournal), typeof(SnapshotStore));
         if (!all.HasPath($"{queries}.write-plugin")) return;
         var read = all.GetString($"{queries}.write-plugin") is { Length: > 0 } id ? id : all.GetString("akka.persistence.journal.plugin");
         if (FindClass(read) != journal || (journal == typeof(QuorumJournal) && GetKeyPrefix(read) != GetKeyPrefix(plugins.Journal)))
-            throw new ArgumentException($"{side}.ReadJournal reads '{read}'. Set {queries}.write-plugin = \"{plugins.Journal}\".");
+        {
+            throw new ArgumentException(
+                $"{side}.ReadJournal reads '{read}'. Set {queries}.write-plugin = \"{plugins.Journal}\", or name another one.");
+        }
     }
 
     private static bool IsInMemory(Type type) =>
@@ -49,7 +54,13 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
     private Type? FindClass(string? id) =>
         !string.IsNullOrEmpty(id) && all.GetString($"{id}.class") is { Length: > 0 } name ? Type.GetType(name) : null;
 
-    private Type GetClass(string id, string part) => FindClass(id) ?? throw new ArgumentException(
-        $"{side}.{part} is '{id}', but the setting {id}.class is missing, or names no class. "
-        + "Check the id, and add the plugin's package and its default configuration.");
+    private Type GetClass(string id, string part, params Type[] otherKinds)
+    {
+        var type = FindClass(id) ?? throw new ArgumentException(
+            $"{side}.{part} is '{id}', but the setting {id}.class is missing, or names no class. "
+            + "Check the id, and add the plugin's package and its default configuration.");
+        return Array.Exists(otherKinds, type.IsAssignableTo)
+            ? throw new ArgumentException($"{side}.{part} is '{id}', which is another kind of plugin. Check the order of the ids.")
+            : type;
+    }
 }

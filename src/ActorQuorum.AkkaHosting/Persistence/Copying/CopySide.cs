@@ -203,7 +203,7 @@ internal sealed class CopySide
         }
         catch (QuorumException e) when (e.Error == QuorumError.TooLarge)
         {
-            throw CopyErrors.TooLarge(e, Name, item, _quorum!.Value.MaxBytes);
+            throw CopyErrors.TooLarge(e, Name, item);
         }
     }
 

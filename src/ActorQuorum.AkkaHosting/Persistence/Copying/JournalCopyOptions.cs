@@ -1,3 +1,5 @@
+using System.Collections.ObjectModel;
+
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>The plugin ids of one side of a <see cref="JournalCopy"/>.</summary>
@@ -77,5 +79,23 @@ public sealed record JournalCopyProgress
     public long ChangedTimestamps { get; init; }
 
     /// <summary>The items of <see cref="JournalCopyOptions.Skip"/> that the source has, and the target therefore lacks.</summary>
-    public IReadOnlyList<JournalItem> Skipped { get; init; } = [];
+    public IReadOnlyList<JournalItem> Skipped
+    {
+        get;
+        init => field = new ItemList(value);
+    } = ItemList.None;
+
+    /// <summary>
+    /// The ids with deleted events that no copied snapshot replaces. Their actors recover only a part of their state. If the source's
+    /// actors do not, check <see cref="PersistencePlugins.SnapshotStore"/> and <see cref="JournalCopyOptions.Skip"/>.
+    /// </summary>
+    public long IncompleteIds { get; init; }
+
+    /// <summary>Shows its items in the text of the record.</summary>
+    private sealed class ItemList(IEnumerable<JournalItem> items) : ReadOnlyCollection<JournalItem>([.. items])
+    {
+        public static ItemList None { get; } = new([]);
+
+        public override string ToString() => $"[{string.Join(", ", this)}]";
+    }
 }

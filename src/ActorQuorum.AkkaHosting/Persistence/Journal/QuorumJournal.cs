@@ -85,7 +85,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override bool AroundReceive(Receive receive, object message)
     {
-        _isImport = message is WriteMessages write && !MayBePersistent(write.PersistentActor);
+        var sender = (message as WriteMessages)?.PersistentActor ?? (message as DeleteMessagesTo)?.PersistentActor;
+        _isImport = sender is null || !MayBePersistent(sender);
         return base.AroundReceive(receive, message);
     }
 
@@ -95,10 +96,14 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
+        var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
         try
         {
-            await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            await _parts.Value.Deleter.DeleteAsync(KeyName.Of(persistenceId), toSequenceNr, cancellationToken).ConfigureAwait(false);
+            var (writer, _, deleter) = _parts.Value;
+            await writer.WaitAsync(persistenceId).ConfigureAwait(false);
+            await deleter.DeleteAsync(
+                KeyName.Of(persistenceId), toSequenceNr, cancellationToken,
+                head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr)).ConfigureAwait(false);
         }
         catch (QuorumException e)
         {

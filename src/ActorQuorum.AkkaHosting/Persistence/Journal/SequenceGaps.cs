@@ -24,6 +24,12 @@ internal sealed class SequenceGaps
         }
     }
 
+    /// <summary>Whether a number lies in a gap after the stored events. It searches all gaps.</summary>
+    public bool Contains(string persistenceId, long stored, long number)
+    {
+        lock (_gaps) return _gaps.Any(gap => gap.Key.PersistenceId == persistenceId && gap.Value == stored && number < gap.Key.Next);
+    }
+
     /// <summary>Returns the highest stored number that the writer of an event knows of.</summary>
     public long TakeStoredBefore(string persistenceId, string? writerGuid, long next)
     {
