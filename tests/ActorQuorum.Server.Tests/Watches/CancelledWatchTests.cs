@@ -1,27 +1,25 @@
-using ActorQuorum.Client.Calls;
-using ActorQuorum.Tests.ActorSystems;
-using Google.Protobuf;
+using System.IO.Pipelines;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Tests.Endpoints;
+using Grpc.Core;
+using Microsoft.AspNetCore.Builder;
 
 namespace ActorQuorum.Server.Tests.Watches;
 
 public sealed class CancelledWatchTests
 {
-    /// <summary>Kestrel fails the read of a reset stream, and cancels the call, in either order. So the test needs many streams.</summary>
+    /// <summary>Kestrel can fail the read of a reset stream before it cancels the call. The middleware fails only the read.</summary>
     [Fact]
     public async Task A_client_that_resets_its_stream_causes_no_internal_error()
     {
-        var log = new RecordingLoggers();
-        await using (var server = await ServerRig.StartAsync(new FakeNode(), "127.0.0.1:0", log: log))
+        await using var program = await WebProgram.StartAsync(app => app.Use(next => context =>
         {
-            using var endpoint = new Endpoint(server.Address);
-            await Parallel.ForAsync(0, 1000, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (_, stop) =>
-            {
-                using var call = endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Watch, host: null, default);
-                await call.RequestStream.WriteAsync(new() { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k") } }, stop);
-                (await call.ResponseStream.MoveNext(stop)).ShouldBeTrue();
-            });
-        }
+            var body = new Pipe();
+            body.Writer.Complete(new IOException("The client reset the request stream."));
+            context.Request.Body = body.Reader.AsStream();
+            return next(context);
+        }));
 
-        log.Lines.ShouldNotContain(line => line.Contains("internal error"));
+        (await program.Grpc.CallAsync(ServerRig.Watch, new WatchRequest())).Code.ShouldBe((int)StatusCode.Cancelled);
     }
 }
