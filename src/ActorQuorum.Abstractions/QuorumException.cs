@@ -1,3 +1,5 @@
+using ActorQuorum.Etcd;
+
 namespace ActorQuorum;
 
 /// <summary>The reason why a request failed.</summary>
@@ -76,6 +78,22 @@ public enum QuorumError
     UpgradeNeeded,
 }
 
+/// <summary>Where to look for the cause of a failed request. <see cref="QuorumError"/> says whether it can be retried.</summary>
+public enum FailureCause
+{
+    /// <summary>None of the causes below.</summary>
+    Other,
+
+    /// <summary>No node has answered, so nothing is known about the quorum. Check the endpoints, TLS and the network.</summary>
+    CannotConnect,
+
+    /// <summary>A node has answered, but it has no leader. Check that a majority of the nodes is running.</summary>
+    NoQuorum,
+
+    /// <summary>The login has failed, or the user lacks a permission.</summary>
+    NotPermitted,
+}
+
 /// <summary>Thrown when a request fails.</summary>
 public sealed class QuorumException : Exception
 {
@@ -84,8 +102,23 @@ public sealed class QuorumException : Exception
     /// <param name="message">The problem, where it occurred, and how to solve it.</param>
     /// <param name="innerException">The cause, if there is one.</param>
     public QuorumException(QuorumError error, string message, Exception? innerException = null)
-        : base(message, innerException) => Error = error;
+        : base(message, innerException)
+    {
+        Error = error;
+        Cause = error switch
+        {
+            QuorumError.NoLeader or QuorumError.LeaderUnreachable => (innerException as QuorumException)?.Cause ?? FailureCause.NoQuorum,
+            QuorumError.Refused when EtcdErrors.IsNotPermitted(Message) => FailureCause.NotPermitted,
+            _ => FailureCause.Other,
+        };
+    }
 
     /// <summary>The reason why the request failed.</summary>
     public QuorumError Error { get; }
+
+    /// <summary>Tells a missing connection, a missing quorum and a missing permission apart.</summary>
+    public FailureCause Cause { get; internal init; }
+
+    /// <summary>Whether the user is logged in, but lacks a permission.</summary>
+    internal bool IsKeyDenied => Message.Contains(EtcdErrors.Denied, StringComparison.Ordinal);
 }

@@ -1,5 +1,5 @@
 using ActorQuorum.AkkaHosting.Singletons;
-using ActorQuorum.GenericHost;
+using ActorQuorum.Node;
 using ActorQuorum.Stores;
 using Akka.Actor;
 using Akka.DependencyInjection;

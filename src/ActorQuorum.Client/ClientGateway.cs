@@ -1,5 +1,5 @@
-using System.Runtime.CompilerServices;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Stores;
@@ -11,7 +11,7 @@ namespace ActorQuorum.Client;
 /// <summary>
 /// Sends store requests over etcd's API. Store commands already contain etcd's messages, so this class only selects the gRPC method.
 /// </summary>
-internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) : IStoreGateway
+internal sealed class ClientGateway : IStoreGateway
 {
     private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
     private static readonly Method<ByteString, ByteString> s_deleteRange = EtcdMethods.Encoded("KV", "DeleteRange");
@@ -28,12 +28,55 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
     // Every response has its header in field 1, and this message has no other fields.
     private static readonly MessageParser<LeaseRevokeResponse> s_headerParser = LeaseRevokeResponse.Parser.WithDiscardUnknownFields(true);
 
-    private readonly RetriedWrites _writes = new(endpoints);
+    /// <summary>How long a write waits for the watches of its keys that have begun before it.</summary>
+    private static readonly TimeSpan s_maxWaitForWatches = TimeSpan.FromSeconds(1);
+
+    private readonly EndpointGroup _endpoints;
+    private readonly TimeSpan _timeout;
+    private readonly RetriedWrites _writes;
+    private readonly StartRevisions _starts;
+    private readonly SharedWatches _watches;
     private long _term;
+
+    public ClientGateway(EndpointGroup endpoints, TimeSpan timeout, WatchBuffers? buffers = null)
+    {
+        _endpoints = endpoints;
+        _timeout = timeout;
+        _writes = new(endpoints);
+        _starts = new(ReadRevisionAsync);
+        _watches = new(endpoints, _starts, buffers ?? new());
+    }
 
     public long Term => Volatile.Read(ref _term);
 
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    public QuorumException? Outage => _endpoints.LastFailure is { } failure
+        ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
+        : null;
+
+    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        if (_starts.HasWaiting)
+        {
+            // A watch that begins "now" must get this write, although it may not have read its first revision yet.
+            var (kind, request) = Open(command);
+            await _starts.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return Explain(await SendWriteAsync(command, cancellationToken).ConfigureAwait(false), command);
+    }
+
+    public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        Explain(await SendQueryAsync(query, consistency, cancellationToken).ConfigureAwait(false), query);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, cancellationToken);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
+        _watches.ReadAsync(keys, fromRevision, kind, cancellationToken);
+
+    private Task<CommandResult> SendWriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(command);
         var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
@@ -56,12 +99,12 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
             where T : class =>
             ReadAsync(
                 _writes.CallAsync(
-                    (node, options) => node.Calls.AsyncUnaryCall(write, null, options, message), key, timeout,
+                    (node, options) => node.Calls.AsyncUnaryCall(write, null, options, message), key, _timeout,
                     isNewMethod: false, cancellationToken),
                 read, isWrite: true);
     }
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+    private Task<CommandResult> SendQueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(query);
         return kind switch
@@ -76,32 +119,26 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         };
     }
 
-    public async IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+    private async Task<long> ReadRevisionAsync(KeyInterval keys)
     {
-        var request = new WatchCreateRequest
+        var first = new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(keys.Start), CountOnly = true };
+        try
         {
-            Key = UnsafeByteOperations.UnsafeWrap(keys.Start),
-            RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd),
-            StartRevision = fromRevision,
-            PrevKv = true,
-        };
-        if (fromRevision == 0)
-        {
-            // Get the current revision, so that the watch can resume on another node even before the first event.
-            var latest = new RangeRequest { Key = request.Key, RangeEnd = request.RangeEnd, CountOnly = true };
-            var now = await QueryAsync(Command.Encode(CommandKind.Range, latest), Consistency.Linearizable, cancellationToken)
-                .ConfigureAwait(false);
-            request.StartRevision = QuorumStore.EnsureSuccess(now).Revision + 1;
+            var now = await QueryAsync(Command.Encode(CommandKind.Range, first), Consistency.Linearizable, default).ConfigureAwait(false);
+            return QuorumStore.EnsureSuccess(now).Revision;
         }
+        catch (QuorumException e) when (e.InnerException is ObjectDisposedException)
+        {
+            // A running watch ends with the same error.
+            throw new ObjectDisposedException(nameof(QuorumClient));
+        }
+    }
 
-        await using var responses = new ResumedWatch(endpoints, Timeout.InfiniteTimeSpan)
-            .ReadAsync(request, cancellationToken).GetAsyncEnumerator(cancellationToken);
-        while (await NextAsync(responses).ConfigureAwait(false))
-        {
-            foreach (var revision in responses.Current.Events.GroupBy(change => change.Kv.ModRevision))
-                yield return new(revision.Key, [.. revision.Select(ToChange)]);
-        }
+    private CommandResult Explain(CommandResult result, ReadOnlyMemory<byte> command)
+    {
+        if (result.Error is not (EtcdErrors.Denied or EtcdErrors.LoginFailed or EtcdErrors.NoUser)) return result;
+        var (kind, request) = Open(command);
+        return result with { Error = Denials.Explain(result.Error, _endpoints.Current.Login?.Name, Denials.Describe(kind, request.Span)) };
     }
 
     private static (CommandKind Kind, ReadOnlyMemory<byte> Request) Open(ReadOnlyMemory<byte> command) =>
@@ -109,27 +146,12 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
             ? (kind, request)
             : throw new ArgumentException("This is not a command of the key-value store.", nameof(command));
 
-    private static async Task<bool> NextAsync(IAsyncEnumerator<WatchResponse> responses)
-    {
-        try
-        {
-            return await responses.MoveNextAsync().ConfigureAwait(false);
-        }
-        catch (CallFailedException e)
-        {
-            throw new QuorumException(QuorumError.Refused, $"{e.Address}: {e.Message}", e);
-        }
-    }
-
-    private static StoreChange ToChange(Event change) =>
-        new(change.Kv.Key.Memory, change.Type == Event.Types.EventType.Delete ? null : change.Kv.ToEntry(), change.PrevKv?.ToEntry());
-
     private static CommandResult NoSuchLease(long revision) => new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, revision, default);
 
     private Task<CommandResult> WriteJournalAsync(
         Method<JournalRequest, JournalResponse> method, ByteString batch, CancellationToken cancellationToken) => ReadAsync(
         _writes.CallAsync(
-            (node, options) => node.Calls.AsyncUnaryCall(method, null, options, new() { Batch = batch }), key: default, timeout,
+            (node, options) => node.Calls.AsyncUnaryCall(method, null, options, new() { Batch = batch }), key: default, _timeout,
             isNewMethod: true, cancellationToken),
         answer => new(0, null, 0, answer.Refused.Memory), isWrite: true);
 
@@ -165,7 +187,7 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
 
     private Task<CommandResult> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, CancellationToken cancellationToken) =>
-        ReadAsync(endpoints.CallAsync(start, isWrite: false, timeout, cancellationToken), read, isWrite: false);
+        ReadAsync(_endpoints.CallAsync(start, isWrite: false, _timeout, cancellationToken), read, isWrite: false);
 
     private static async Task<CommandResult> ReadAsync<T>(Task<T> call, Func<T, CommandResult> read, bool isWrite)
     {
@@ -181,14 +203,14 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         {
             return error == QuorumError.Refused
                 ? new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default)
-                : throw new QuorumException(error, FormatMessage(error, e), e);
+                : throw new QuorumException(error, FormatMessage(error, e), e) { Cause = GetCause(error, e) };
         }
     }
 
     private static QuorumError ToQuorumError(CallFailedException e, bool isWrite) => e switch
     {
         { Failure: CallFailure.NoQuorum } => QuorumError.NoLeader,
-        { Message: "etcdserver: too many requests" } => QuorumError.Overloaded,
+        { Message: EtcdErrors.TooManyRequests } => QuorumError.Overloaded,
         { Status.Detail: EtcdErrors.NoSpace } => QuorumError.NoSpace,
         { Message: "etcdserver: request is too large" } => QuorumError.TooLarge,
         { Message: RetriedWrites.NeedsUpgrade } => QuorumError.UpgradeNeeded,
@@ -196,9 +218,14 @@ internal sealed class ClientGateway(EndpointGroup endpoints, TimeSpan timeout) :
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };
 
+    private static FailureCause GetCause(QuorumError error, CallFailedException e) =>
+        error != QuorumError.NoLeader ? FailureCause.Other
+        : e.IsTlsError || e.IsUnreachable ? FailureCause.CannotConnect
+        : FailureCause.NoQuorum;
+
     internal static string FormatMessage(QuorumError error, CallFailedException e) => error switch
     {
-        QuorumError.NoLeader when e.IsTlsError => $"cannot connect: {e.Message}.",
+        QuorumError.NoLeader when e.IsTlsError => $"cannot connect: {e.Message}{(e.Message.EndsWith('?') ? "" : ".")}",
         QuorumError.NoLeader when e.IsUnreachable =>
             $"cannot connect: {e.Message}. Check that the nodes are running, and check the endpoints of the client.",
         QuorumError.NoLeader when EtcdErrors.IsStarting(e.Message) => $"starting: {e.Message}",

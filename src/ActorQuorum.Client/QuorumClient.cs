@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Telemetry;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client;
@@ -9,6 +10,9 @@ namespace ActorQuorum.Client;
 /// </summary>
 public sealed class QuorumClient : IDisposable
 {
+    /// <summary>The name of the client's <c>ActivitySource</c> and of its <c>Meter</c>, for OpenTelemetry.</summary>
+    public const string TelemetryName = TracedGateway.Name;
+
     private readonly EndpointGroup _endpoints;
 
     /// <summary>Creates a client, which connects on the first request.</summary>
@@ -25,14 +29,14 @@ public sealed class QuorumClient : IDisposable
     public QuorumClient(QuorumClientOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        if (options.Endpoints.Count == 0)
+        string[] addresses = [.. options.Endpoints.SelectMany(EndpointAddress.Split).Select(ParseAddress).Distinct()];
+        if (addresses.Length == 0)
             throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.RequestTimeout, TimeSpan.Zero, nameof(options));
-        string[] addresses = [.. options.Endpoints.Select(ParseAddress).Distinct()];
         var tls = TlsClient.Read(options.AuthorityFile, options.CertificateFile, options.KeyFile, TlsSettingNames.Default);
         var login = options.User is { } user ? new Login(user, options.Password ?? "", TimeProvider.System) : null;
         _endpoints = new([.. addresses.Select(address => new Endpoint(address, login, tls))], login is not null);
-        var gateway = new ClientGateway(_endpoints, options.RequestTimeout);
+        var gateway = new TracedGateway(new ClientGateway(_endpoints, options.RequestTimeout), _endpoints);
         (Store, Leases) = (new(gateway), new(gateway));
     }
 
@@ -50,7 +54,12 @@ public sealed class QuorumClient : IDisposable
     /// <summary>Closes the connections. Requests in progress fail.</summary>
     public void Dispose() => _endpoints.Dispose();
 
+    /// <summary>Returns a store on the same connections, without spans, and with another timeout.</summary>
+    internal QuorumStore OpenProbe(TimeSpan timeout) => new(new ClientGateway(_endpoints, timeout));
+
     private static string ParseAddress(string endpoint) => EndpointAddress.Parse(endpoint)
         ?? throw new ArgumentException(
-            $"'{endpoint}' is not an endpoint: use host:port, such as 127.0.0.1:2391, or https://host:port.", nameof(endpoint));
+            $"'{EndpointAddress.HideSecrets(endpoint)}' is not an endpoint: use host:port, such as 127.0.0.1:2391, or https://host:port. "
+            + "A login belongs in User and Password, and a connection string in QuorumClientOptions.Parse.",
+            nameof(endpoint));
 }

@@ -32,6 +32,7 @@ const string Usage = """
                            "sweep" deletes keys at the end, and measures the room that rewriting the index takes
       compare put|get CLIENTS ROUNDS ENDPOINTS...
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
+      client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       attack [TXNS [follower]]
@@ -51,6 +52,7 @@ switch (args)
     case ["events", var sizes, .. { Length: < 2 } program]:
         await JournalGrowthBenchmark.RunAsync([.. sizes.Split(',').Select(Number)], program.FirstOrDefault());
         return 0;
+    case ["client"]: await ClientBenchmark.RunAsync(); return 0;
     case ["locks"]: await LockBenchmark.RunAsync(); return 0;
     case ["restart"]: await RestartBenchmark.RunAsync(1_000_000); return 0;
     case ["restart", var entries]: await RestartBenchmark.RunAsync(Number(entries)); return 0;
@@ -102,6 +104,7 @@ switch (args)
         await InProcessBenchmark.RunAsync(9);
         await JournalBenchmark.RunAsync(5);
         await LockBenchmark.RunAsync();
+        await ClientBenchmark.RunAsync();
         await FailoverBenchmark.RunAsync(40);
         await ExactlyOnceBenchmark.RunAsync(100);
         await VoteBenchmark.RunAsync(20);

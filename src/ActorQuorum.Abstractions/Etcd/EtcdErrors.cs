@@ -9,6 +9,10 @@ internal static class EtcdErrors
     /// <summary>A reason for a timeout, which does not mean that the quorum is lost.</summary>
     public const string IndexDamaged = "the key index on this member's disk is damaged";
 
+    public const string Compacted = "etcdserver: mvcc: required revision has been compacted";
+    public const string Denied = "etcdserver: permission denied";
+    public const string LoginFailed = "etcdserver: authentication failed, invalid user ID or password";
+    public const string TooManyRequests = "etcdserver: too many requests";
     public const string Malformed = "grpc: error unmarshalling request: the bytes are not a valid message of this kind";
     public const string NoSpace = "etcdserver: mvcc: database space exceeded";
     public const string NoSuchLease = "etcdserver: requested lease not found";
@@ -28,6 +32,9 @@ internal static class EtcdErrors
     public const string Starting = " is starting: ";
 
     public static bool IsStarting(string message) => message.Contains(Starting, StringComparison.Ordinal);
+
+    public static bool IsNotPermitted(string message) =>
+        Array.Exists([Denied, LoginFailed, NoUser, BadToken], error => message.Contains(error, StringComparison.Ordinal));
 
     public static bool IsIndexDamaged(string message) => message.Contains(IndexDamaged, StringComparison.Ordinal);
 }

@@ -46,5 +46,8 @@ internal static class CandidateKey
             || id == lease.ToString(CultureInfo.InvariantCulture);
     }
 
+    /// <summary>Whether a candidate shares the lock with other readers.</summary>
+    public static bool IsOfReader(ReadOnlySpan<byte> key) => key[(key.LastIndexOf((byte)'/') + 1)..].IndexOf("-0"u8) > 0;
+
     private static bool IsHex(ReadOnlySpan<char> text) => !text.IsEmpty && !text.ContainsAnyExcept(s_hexDigits);
 }

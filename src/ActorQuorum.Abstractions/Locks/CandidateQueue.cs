@@ -62,7 +62,7 @@ internal sealed class CandidateQueue(QuorumStore store)
     private async Task WaitForDeleteAsync(ByteString key, long afterRevision, CancellationToken cancellationToken)
     {
         var interval = new KeyInterval(key.Memory, default);
-        await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, cancellationToken).AnyContext())
+        await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, WatchKind.OfLock, cancellationToken).AnyContext())
         {
             // A key that was overwritten without its lease has left the queue too.
             if (changes.Changes[0].Entry is not { } entry || !CandidateKey.IsNamedAfter(key.Span, entry.Lease)) return;

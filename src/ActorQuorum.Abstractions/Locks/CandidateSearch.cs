@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
@@ -9,6 +10,9 @@ namespace ActorQuorum.Locks;
 internal sealed class CandidateSearch(QuorumStore store)
 {
     public const int PageKeys = 1000;
+
+    /// <summary>Returns the range that has all candidates. A lease id starts with a minus sign or a hexadecimal digit.</summary>
+    public static KeyInterval GetKeys(ByteString name) => new(Concat(name, "/-"u8).Memory, Concat(name, "/g"u8).Memory);
 
     /// <summary>Finds the holder of a lock, or the leader of an election.</summary>
     /// <returns>The first candidate; the oldest key of any kind if there is no candidate; the revision of the read.</returns>
@@ -44,26 +48,41 @@ internal sealed class CandidateSearch(QuorumStore store)
     }
 
     /// <summary>
-    /// Finds the oldest and the newest candidate that joined up to a past revision. The pages need no common revision, because such
-    /// candidates can only leave.
+    /// Visits the candidates that joined up to a past revision, and returns the revision of the first page. The pages need no common
+    /// revision, because such candidates can only leave.
     /// </summary>
-    private async Task<(KeyValue? Oldest, KeyValue? Newest)> ScanAsync(ByteString name, long revision, CancellationToken cancellationToken)
+    public async Task<long> VisitAsync(ByteString name, long revision, Action<KeyValue> visit, CancellationToken cancellationToken)
     {
-        // A lease id starts with a minus sign or a hexadecimal digit.
-        var request = new RangeRequest { Key = Concat(name, "/-"u8), RangeEnd = Concat(name, "/g"u8), KeysOnly = true, Limit = PageKeys };
-        KeyValue? oldest = null, newest = null;
+        var keys = GetKeys(name);
+        var request = new RangeRequest
+        {
+            Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span),
+            KeysOnly = true, Limit = PageKeys,
+        };
+        long? firstRevision = null;
         while (true)
         {
-            var (page, _) = await store.RangeAsync(request, cancellationToken).AnyContext();
-            foreach (var key in page.Kvs.Where(key => key.CreateRevision <= revision && CandidateKey.Matches(name, key)))
+            var (page, readAt) = await store.RangeAsync(request, cancellationToken).AnyContext();
+            firstRevision ??= readAt;
+            foreach (var key in page.Kvs.Where(key => key.CreateRevision <= revision && CandidateKey.Matches(name, key))) visit(key);
+            if (!page.More) return firstRevision.Value;
+            request.Key = Concat(page.Kvs[^1].Key, [0]);
+        }
+    }
+
+    /// <summary>Finds the oldest and the newest candidate that joined up to a past revision.</summary>
+    private async Task<(KeyValue? Oldest, KeyValue? Newest)> ScanAsync(ByteString name, long revision, CancellationToken cancellationToken)
+    {
+        KeyValue? oldest = null, newest = null;
+        await VisitAsync(
+            name, revision,
+            key =>
             {
                 if (oldest is null || key.CreateRevision < oldest.CreateRevision) oldest = key;
                 if (newest is null || key.CreateRevision > newest.CreateRevision) newest = key;
-            }
-
-            if (!page.More) return (oldest, newest);
-            request.Key = Concat(page.Kvs[^1].Key, [0]);
-        }
+            },
+            cancellationToken).AnyContext();
+        return (oldest, newest);
     }
 
     private static ByteString Concat(ByteString start, ReadOnlySpan<byte> end) => ByteString.CopyFrom([.. start.Span, .. end]);

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
@@ -12,7 +13,7 @@ namespace ActorQuorum.Locks;
 /// </summary>
 internal sealed class HeldKeys
 {
-    /// <summary>Each watch of a client is an HTTP/2 stream, and a server may allow only 100 of them.</summary>
+    /// <summary>Each watch costs a read when it begins, and memory in the node.</summary>
     public const int MaxWatches = 32;
 
     // Most locks are released sooner, and need no watch.
@@ -79,6 +80,7 @@ internal sealed class HeldKeys
 
     private async Task WatchAsync(ByteString key, CancellationToken stop)
     {
+        Activity.Current = null;
         for (var pause = s_watchDelay; ; pause = s_retryPause)
         {
             await Task.Delay(pause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -103,7 +105,8 @@ internal sealed class HeldKeys
     {
         var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).AnyContext();
         if (found.Kvs is not [var current] || current.Lease != _lease.Id) return true;
-        await foreach (var changes in _store.WatchAsync(new KeyInterval(key.Memory, default), revision + 1, stop).AnyContext())
+        var interval = new KeyInterval(key.Memory, default);
+        await foreach (var changes in _store.WatchAsync(interval, revision + 1, WatchKind.OfLock, stop).AnyContext())
             if (changes.Changes[0].Entry?.Lease != _lease.Id) return true;
         return false;
     }

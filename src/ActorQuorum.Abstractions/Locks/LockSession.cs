@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -125,6 +126,7 @@ internal sealed class LockSession : IAsyncDisposable
 
     private async Task CleanUpAsync()
     {
+        Activity.Current = null;
         while (Lease.IsValid && !_stop.IsCancellationRequested)
         {
             if (TryClose())

@@ -26,7 +26,7 @@ public sealed class QuorumLock : IAsyncDisposable
     /// <summary>The name of the lock.</summary>
     public string Name { get; }
 
-    /// <summary>A number that increases with each new holder of the lock.</summary>
+    /// <summary>A number that increases with each new holder. Those who share a lock get theirs in the order of arrival.</summary>
     public long FencingToken { get; }
 
     /// <summary>

@@ -24,6 +24,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     private readonly QuorumStore _store;
     private readonly QuorumLockOptions _options;
     private readonly CandidateQueue _queue;
+    private readonly SharedQueue _sharedQueue;
     private readonly CandidateSearch _search;
     private readonly ByteString _holder;
     private readonly Lock _gate = new();
@@ -47,6 +48,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     {
         ArgumentNullException.ThrowIfNull(store);
         (_store, _options, _queue, _search) = (store, options ?? new(), new(store), new(store));
+        _sharedQueue = new(store);
         _holder = ByteString.CopyFromUtf8(_options.Holder);
     }
 
@@ -71,20 +73,43 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <returns>The lock, or null if it did not become free in time. Dispose the lock to release it.</returns>
     /// <exception cref="ArgumentException">The name is empty or too long.</exception>
     /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
-    public Task<QuorumLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(name);
-        if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan)
-            throw new ArgumentOutOfRangeException(nameof(wait), wait, "The time to wait cannot be negative.");
+    public Task<QuorumLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
+        TryAcquireAsync(name, LockSharing.None, wait, cancellationToken);
 
-        // Timers are limited to 49 days, so treat a longer wait as infinite.
-        if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
-        var bytes = ByteString.CopyFromUtf8(name);
-        return bytes.Length <= MaxNameBytes
-            ? AcquireAsync(name, bytes, wait, cancellationToken)
-            : throw new ArgumentException(
-                $"A lock name can have at most {MaxNameBytes} bytes in UTF-8, but this one has {bytes.Length}: {name[..40]}...",
-                nameof(name));
+    /// <summary>Acquires a lock together with other readers. <see cref="AcquireAsync"/> acquires it as a writer.</summary>
+    /// <remarks>A reader waits for the writers that came before it, even if they are waiting too.</remarks>
+    /// <inheritdoc cref="AcquireAsync"/>
+    public async Task<QuorumLock> AcquireReadAsync(string name, CancellationToken cancellationToken = default) =>
+        (await TryAcquireReadAsync(name, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
+
+    /// <summary>Like <see cref="AcquireReadAsync"/>, but waits for a limited time.</summary>
+    /// <inheritdoc cref="TryAcquireAsync(string, TimeSpan, CancellationToken)"/>
+    public Task<QuorumLock?> TryAcquireReadAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
+        TryAcquireAsync(name, LockSharing.AmongReaders, wait, cancellationToken);
+
+    /// <summary>Acquires one place of a semaphore, waiting until one is free.</summary>
+    /// <param name="name">The name of the semaphore.</param>
+    /// <param name="maxCount">The number of places. All users of the name must pass the same number.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The place. Dispose it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is empty or too long, or the number is not positive.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. No place is held.</exception>
+    public async Task<QuorumLock> AcquireSemaphoreAsync(string name, int maxCount, CancellationToken cancellationToken = default) =>
+        (await TryAcquireSemaphoreAsync(name, maxCount, Timeout.InfiniteTimeSpan, cancellationToken).AnyContext())!;
+
+    /// <summary>Tries to acquire one place of a semaphore within the specified time.</summary>
+    /// <param name="name">The name of the semaphore.</param>
+    /// <param name="maxCount">The number of places. All users of the name must pass the same number.</param>
+    /// <param name="wait">How long to wait for a free place.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The place, or null if none became free in time. Dispose it to release it.</returns>
+    /// <exception cref="ArgumentException">The name is empty or too long, or the number is not positive.</exception>
+    /// <exception cref="QuorumException">The cluster did not respond. No place is held.</exception>
+    public Task<QuorumLock?> TryAcquireSemaphoreAsync(
+        string name, int maxCount, TimeSpan wait = default, CancellationToken cancellationToken = default)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
+        return TryAcquireAsync(name, new LockSharing(maxCount, IsReader: false), wait, cancellationToken);
     }
 
     /// <summary>
@@ -119,14 +144,31 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <summary>Releases all locks, blocking the calling thread. Prefer <see cref="DisposeAsync"/>.</summary>
     public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
 
-    private async Task<QuorumLock?> AcquireAsync(string name, ByteString bytes, TimeSpan wait, CancellationToken cancellationToken)
+    private Task<QuorumLock?> TryAcquireAsync(string name, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        if (wait < TimeSpan.Zero && wait != Timeout.InfiniteTimeSpan)
+            throw new ArgumentOutOfRangeException(nameof(wait), wait, "The time to wait cannot be negative.");
+
+        // Timers are limited to 49 days, so treat a longer wait as infinite.
+        if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
+        var bytes = ByteString.CopyFromUtf8(name);
+        return bytes.Length <= MaxNameBytes
+            ? RepeatAsync(name, bytes, sharing, wait, cancellationToken)
+            : throw new ArgumentException(
+                $"A lock name can have at most {MaxNameBytes} bytes in UTF-8, but this one has {bytes.Length}: {name[..40]}...",
+                nameof(name));
+    }
+
+    private async Task<QuorumLock?> RepeatAsync(
+        string name, ByteString bytes, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
     {
         var start = _options.Time.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return await AttemptAsync(name, bytes, wait, start, cancellationToken).AnyContext();
+                return await AttemptAsync(name, bytes, sharing, wait, start, cancellationToken).AnyContext();
             }
             catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts)
             {
@@ -136,19 +178,19 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     }
 
     private async Task<QuorumLock?> AttemptAsync(
-        string name, ByteString bytes, TimeSpan wait, long start, CancellationToken cancellationToken)
+        string name, ByteString bytes, LockSharing sharing, TimeSpan wait, long start, CancellationToken cancellationToken)
     {
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
             var session = await GetSessionAsync().WaitAsync(cancellationToken).AnyContext();
-            var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber));
+            var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber), sharing.IsReader);
             if (!session.TryAdd(key)) continue;
             if (await JoinAsync(session, bytes, key, cancellationToken).AnyContext() is not { } joined) continue;
-            joined = await SkipOtherKeysAsync(session, joined, cancellationToken).AnyContext();
+            (joined, var isAdmitted) = await FindPositionAsync(session, joined, sharing, cancellationToken).AnyContext();
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
-            var result = joined.IsFirst ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
-                ? await WaitAsync(session, joined, remaining, cancellationToken).AnyContext()
+            var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
+                ? await WaitAsync(session, joined, sharing, remaining, cancellationToken).AnyContext()
                 : WaitResult.TimedOut;
             if (result == WaitResult.Acquired && session.Lease.IsValid) return new(session, name, key, joined.Candidate.CreateRevision);
             await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).AnyContext();
@@ -186,11 +228,15 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
     }
 
-    private async Task<JoinedCandidate> SkipOtherKeysAsync(LockSession session, JoinedCandidate joined, CancellationToken cancellationToken)
+    private async Task<(JoinedCandidate Joined, bool IsAdmitted)> FindPositionAsync(
+        LockSession session, JoinedCandidate joined, LockSharing sharing, CancellationToken cancellationToken)
     {
         try
         {
-            return await _search.SkipOtherKeysAsync(joined, cancellationToken).AnyContext();
+            if (sharing != LockSharing.None && !joined.IsFirst)
+                return (joined, await _sharedQueue.IsAdmittedAsync(joined.Candidate, sharing, cancellationToken).AnyContext());
+            joined = await _search.SkipOtherKeysAsync(joined, cancellationToken).AnyContext();
+            return (joined, joined.IsFirst);
         }
         catch
         {
@@ -200,7 +246,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     }
 
     private async Task<WaitResult> WaitAsync(
-        LockSession session, JoinedCandidate joined, TimeSpan limit, CancellationToken cancellationToken)
+        LockSession session, JoinedCandidate joined, LockSharing sharing, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var stop = new CancellationTokenSource(limit, _options.Time);
         await using var cancelRegistration =
@@ -210,7 +256,10 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         {
             try
             {
-                return await _queue.WaitAsync(joined, stop.Token).AnyContext() is null ? WaitResult.Lost : WaitResult.Acquired;
+                var isHolder = sharing == LockSharing.None
+                    ? await _queue.WaitAsync(joined, stop.Token).AnyContext() is not null
+                    : await _sharedQueue.WaitAsync(joined.Candidate, sharing, stop.Token).AnyContext();
+                return isHolder ? WaitResult.Acquired : WaitResult.Lost;
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
@@ -107,6 +108,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             // If the lease is granted anyway, it expires on its own.
         }
 
+        if (leases.Outage is { } outage) throw new QuorumException(QuorumError.TimedOut, outage.Message) { Cause = outage.Cause };
         throw new QuorumException(
             QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");
     }
@@ -156,6 +158,7 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private async Task RenewAsync()
     {
+        Activity.Current = null;
         var pause = RenewInterval;
         while (true)
         {

@@ -1,11 +1,13 @@
 namespace ActorQuorum.Stores;
 
-/// <summary>Thrown when a watch needs changes that have been compacted, or that are too large for the node's memory.</summary>
+/// <summary>
+/// Thrown when a watch or a paged read needs a revision that has been compacted, or changes that are too large for the node's memory.
+/// </summary>
 /// <remarks>To recover, read the keys again and start a new watch at that read's revision + 1.</remarks>
 /// <param name="message">Which changes are missing.</param>
 /// <param name="compactedRevision">The oldest revision that can be read.</param>
 public sealed class CompactedException(string message, long compactedRevision) : Exception(message)
 {
-    /// <summary>The oldest revision that can be read.</summary>
+    /// <summary>The oldest revision that can be read. After a paged read, it can be later.</summary>
     public long CompactedRevision { get; } = compactedRevision;
 }

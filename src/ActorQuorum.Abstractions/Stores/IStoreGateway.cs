@@ -1,6 +1,19 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Stores;
+
+internal enum WatchKind
+{
+    Ordinary,
+
+    /// <summary>Never waits behind ordinary watches.</summary>
+    OfLock,
+
+    /// <summary>Ends with an exception when its connection breaks, or its node has no leader.</summary>
+    Unbroken,
+}
 
 internal interface IWatchSource
 {
@@ -14,15 +27,24 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>The most recently observed Raft term, or 0 if it is unknown.</summary>
     long Term => 0;
 
+    /// <summary>Why no node accepts requests at the moment, or null. It explains a request that its caller has given up.</summary>
+    QuorumException? Outage => null;
+
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="IQuorumNode.QueryAsync"/>
     Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
+
+    /// <inheritdoc cref="IWatchSource.WatchAsync"/>
+    IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
+        WatchAsync(keys, fromRevision, cancellationToken);
 }
 
 internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 {
+    private static readonly TimeSpan s_leaderCheckPeriod = TimeSpan.FromSeconds(1);
+
     public long Term => node.Status.Term;
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -35,4 +57,22 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
         (node as IWatchSource ?? node.Status.Origin as IWatchSource
             ?? throw new NotSupportedException($"{node.GetType().Name} does not support watches: return the Status of a real node"))
             .WatchAsync(keys, fromRevision, cancellationToken);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) => kind == WatchKind.Unbroken
+        ? WatchWithLeaderAsync(keys, fromRevision, cancellationToken)
+        : WatchAsync(keys, fromRevision, cancellationToken);
+
+    private async IAsyncEnumerable<StoreChanges> WatchWithLeaderAsync(
+        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        await using var check = Scheduler.Time.CreateTimer(_ => EndWithoutLeader(), null, s_leaderCheckPeriod, s_leaderCheckPeriod);
+        await foreach (var changes in WatchAsync(keys, fromRevision, ended.Token).AnyContext()) yield return changes;
+
+        void EndWithoutLeader()
+        {
+            if (node.Status.Leader.IsNone) ended.Cancel();
+        }
+    }
 }

@@ -30,6 +30,9 @@ public sealed class QuorumLeases
     /// <summary>The caller whose permissions are checked.</summary>
     internal Caller Caller { get; init; } = Caller.Process;
 
+    /// <inheritdoc cref="IStoreGateway.Outage"/>
+    internal QuorumException? Outage => _gateway.Outage;
+
     /// <summary>Grants a lease.</summary>
     /// <param name="timeToLive">
     /// How long the lease lasts without a keep-alive. The value is rounded up to whole seconds, with a minimum of 2 seconds.

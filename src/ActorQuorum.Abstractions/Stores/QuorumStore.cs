@@ -72,7 +72,7 @@ public sealed class QuorumStore
     /// <param name="limit">The maximum number of keys to return.</param>
     /// <param name="consistency">The consistency level of the read.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>The keys with their values, and the number of keys in the whole range.</returns>
+    /// <returns>The keys with their values, and their number in the whole range. For all, use <see cref="ReadAllAsync"/>.</returns>
     /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
     public async Task<StorePage> RangeAsync(
         StoreRange range,
@@ -85,6 +85,27 @@ public sealed class QuorumStore
         var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), Limit = limit };
         var (response, revision) = await ReadAsync(request, consistency, cancellationToken).AnyContext();
         return response.ToPage(revision);
+    }
+
+    /// <summary>Reads all keys of a range as they were at one revision, in ascending order. It holds one page at a time.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>The keys with their values.</returns>
+    /// <exception cref="CompactedException">The revision was compacted before the end. Read the keys again.</exception>
+    /// <exception cref="QuorumException">A read failed.</exception>
+    public IAsyncEnumerable<StoreEntry> ReadAllAsync(StoreRange range, CancellationToken cancellationToken = default) =>
+        ReadPagesAsync(range, cancellationToken).SelectMany(page => page.Entries);
+
+    /// <summary>Like <see cref="ReadAllAsync"/>, but also gives the revision, from which a watch can continue.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
+    /// <returns>One or more pages with the same revision. The count of a page includes the keys of the later ones.</returns>
+    /// <exception cref="CompactedException">The revision was compacted before the end. Read the keys again.</exception>
+    /// <exception cref="QuorumException">A read failed.</exception>
+    public IAsyncEnumerable<StorePage> ReadPagesAsync(StoreRange range, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return PagedRead.ReadAsync(this, range.Interval, cancellationToken);
     }
 
     /// <summary>Writes a key.</summary>
@@ -207,7 +228,7 @@ public sealed class QuorumStore
     /// <summary>Watches a range and returns each change exactly once, in revision order.</summary>
     /// <remarks>
     /// All changes of one revision are returned together. The watch survives leader changes. A node reports a change only after
-    /// applying it, so changes are delayed while the node is disconnected from the cluster. A slow reader uses no extra memory, but its
+    /// applying it, so changes are delayed while the node is disconnected from the cluster. A slow reader delays no other, but its
     /// watch fails if unread changes are compacted.
     /// </remarks>
     /// <param name="range">The range of keys.</param>
@@ -232,6 +253,10 @@ public sealed class QuorumStore
 
     internal IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         _gateway.WatchAsync(keys, fromRevision, cancellationToken);
+
+    internal IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
+        _gateway.WatchAsync(keys, fromRevision, kind, cancellationToken);
 
     private static ByteString Start(StoreRange range) => UnsafeByteOperations.UnsafeWrap(range.Interval.Start);
 

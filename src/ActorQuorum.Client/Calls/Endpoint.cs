@@ -36,6 +36,10 @@ internal sealed class Endpoint : IDisposable
     private readonly GrpcChannel _channel;
     private readonly TlsClient? _tls;
     private readonly TlsSettingNames _names;
+    private readonly int? _maxAnswerBytes;
+    private readonly Lock _gate = new();
+    private GrpcChannel? _watchChannel;
+    private bool _isDisposed;
     private volatile bool _isConnected;
     private long _failedAt;
 
@@ -46,30 +50,13 @@ internal sealed class Endpoint : IDisposable
         Address = address;
         Login = login;
         _tls = tls ?? (EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(_names) : null);
-        var sockets = new SocketsHttpHandler
-        {
-            ConnectCallback = ConnectAsync, UseProxy = false,
-            PlaintextStreamFilter = (context, _) => new(new ConfirmedStream(
-                context.PlaintextStream, _tls is null ? ConnectTimeout : TlsConfirmTimeout,
-                cause => new NotConnectedException(
-                    _tls is null ? $"it has just stopped, or {RefusalText}" : RefusalText, cause, isTlsError: true))),
-
-            // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
-            KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
-        };
-        var loginHandler = login is null ? null : new LoginHandler(login, sockets);
-        var url = (_tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address);
-        _channel = GrpcChannel.ForAddress(url, new GrpcChannelOptions
-        {
-            HttpHandler = (HttpMessageHandler?)loginHandler ?? sockets,
-            DisposeHttpClient = true,
-
-            // No limit by default: by the time a large response arrives, the server has already executed the request.
-            MaxReceiveMessageSize = maxAnswerBytes,
-        });
+        Url = new((_tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address));
+        _maxAnswerBytes = maxAnswerBytes;
+        _channel = OpenChannel();
         Calls = _channel.CreateCallInvoker();
-        if (loginHandler is not null) loginHandler.Calls = Calls;
     }
+
+    public Uri Url { get; }
 
     public string Address { get; }
 
@@ -86,6 +73,19 @@ internal sealed class Endpoint : IDisposable
     }
 
     public CallInvoker Calls { get; }
+
+    /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
+    public CallInvoker WatchCalls
+    {
+        get
+        {
+            lock (_gate)
+            {
+                ObjectDisposedException.ThrowIf(_isDisposed, this);
+                return (_watchChannel ??= OpenChannel()).CreateCallInvoker();
+            }
+        }
+    }
 
     /// <exception cref="CallFailedException">The server returned an error or did not respond in time.</exception>
     public async Task<T> CallAsync<T>(
@@ -155,7 +155,12 @@ internal sealed class Endpoint : IDisposable
         : e.Trailers.GetValueBytes(EtcdErrors.ReasonTrailer) is { } reason ? $"{e.Status.Detail}: {Encoding.UTF8.GetString(reason)}"
         : e.Status.Detail;
 
-    public void Dispose() => _channel.Dispose();
+    public void Dispose()
+    {
+        lock (_gate) _isDisposed = true;
+        _channel.Dispose();
+        _watchChannel?.Dispose();
+    }
 
     public CallFailedException TranslateException(RpcException e) => e.Status switch
     {
@@ -176,6 +181,29 @@ internal sealed class Endpoint : IDisposable
             CreateException(CallFailure.Unavailable, status.Detail, e),
         _ => CreateException(CallFailure.Refused, GetMessage(e), e),
     };
+
+    private GrpcChannel OpenChannel()
+    {
+        var sockets = new SocketsHttpHandler
+        {
+            ConnectCallback = ConnectAsync, UseProxy = false,
+            PlaintextStreamFilter = (context, _) => new(new ConfirmedStream(
+                context.PlaintextStream, _tls is null ? ConnectTimeout : TlsConfirmTimeout,
+                cause => new NotConnectedException(
+                    _tls is null ? $"it has just stopped, or {RefusalText}" : RefusalText, cause, isTlsError: true))),
+
+            // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
+            KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
+        };
+        return GrpcChannel.ForAddress(Url, new GrpcChannelOptions
+        {
+            HttpHandler = Login is null ? sockets : new LoginHandler(Login, () => Calls, sockets),
+            DisposeHttpClient = true,
+
+            // No limit by default: by the time a large response arrives, the server has already executed the request.
+            MaxReceiveMessageSize = _maxAnswerBytes,
+        });
+    }
 
     /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>
     private CallFailedException TranslateLoginFailure(RpcException e) => TranslateException(e) switch

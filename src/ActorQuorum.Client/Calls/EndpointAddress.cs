@@ -15,6 +15,11 @@ internal static class EndpointAddress
                 : null;
     }
 
+    public static string[] Split(string list) => list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+
+    /// <summary>A text that is not an address may be a connection string, or a URL with a password.</summary>
+    public static string HideSecrets(string text) => text.AsSpan().ContainsAny('@', '=') ? "***" : text;
+
     public static bool IsTls(string address) => address.StartsWith(HttpsPrefix, StringComparison.Ordinal);
 
     public static string HostAndPort(string address) => IsTls(address) ? address[HttpsPrefix.Length..] : address;

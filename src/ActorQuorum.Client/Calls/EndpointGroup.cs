@@ -19,6 +19,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
     private volatile Endpoint? _preferred;
+    private volatile Endpoint? _lastUsed;
     private long _answeredAt;
 
     private enum ProbeResult
@@ -32,6 +33,12 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     }
 
     public IReadOnlyList<Endpoint> Endpoints => endpoints;
+
+    /// <summary>The endpoint that has got the last request, or the first one.</summary>
+    public Endpoint Current => _lastUsed ?? endpoints[0];
+
+    /// <summary>Why all endpoints have failed a request, unless one has answered since.</summary>
+    public CallFailedException? LastFailure { get; private set; }
 
     /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>
     public bool TriesOnce { get; init; }
@@ -64,7 +71,8 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                 {
                     if (refusal is not null || TriesOnce) break;
                     rounds ??= new(startedAt, timeout);
-                    if (!await rounds.WaitAsync(CallFailedException.Combine(failures), cancellationToken).ConfigureAwait(false)) break;
+                    var all = LastFailure = CallFailedException.Combine(failures);
+                    if (!await rounds.WaitAsync(all, cancellationToken).ConfigureAwait(false)) break;
                     (next, late, useLongTimeout, isLastPass, recentlyUsed) = (new(InOrder()), null, false, false, null);
                     (earlier, failures) = (failures, []);
                 }
@@ -115,6 +123,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
         async Task<T> SendAsync(Endpoint endpoint)
         {
+            _lastUsed = endpoint;
             try
             {
                 return await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
@@ -177,6 +186,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     private void MarkResponsive(Endpoint endpoint)
     {
         endpoint.FailedAt = 0;
+        LastFailure = null;
         Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
         _preferred = endpoint;
     }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Etcd;
 using Grpc.Core;
 
@@ -18,6 +19,8 @@ internal sealed class Login(string name, string password, TimeProvider time)
     private readonly Dictionary<CallInvoker, Task<string?>> _pending = [];
     private volatile IssuedToken? _issued;
     private long _count;
+
+    public string Name => name;
 
     /// <summary>Null before the first call, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
@@ -59,6 +62,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     private async Task<string?> LogInAsync(CallInvoker calls)
     {
+        Activity.Current = null;
         try
         {
             var token = await AuthenticateAsync(calls).ConfigureAwait(false);
@@ -102,19 +106,17 @@ internal sealed class Login(string name, string password, TimeProvider time)
 internal sealed class LoginInterruptedException(RpcException cause) : Exception(cause.Status.Detail, cause);
 
 /// <summary>Logs in before the first call to an endpoint, and adds the token to each call.</summary>
-internal sealed class LoginHandler(Login login, HttpMessageHandler inner) : DelegatingHandler(inner)
+internal sealed class LoginHandler(Login login, Func<CallInvoker> getCalls, HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     private static readonly string s_loginPath = EtcdMethods.Authenticate.FullName;
 
     // A health check needs no login, and must work on a node that cannot log anyone in.
     private const string HealthPath = "/grpc.health.v1.Health/Check";
 
-    public CallInvoker Calls { get; set; } = null!;
-
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (request.RequestUri!.AbsolutePath is not HealthPath and var path && path != s_loginPath
-            && await login.GetTokenAsync(Calls, cancellationToken).ConfigureAwait(false) is { } token)
+            && await login.GetTokenAsync(getCalls(), cancellationToken).ConfigureAwait(false) is { } token)
             request.Headers.TryAddWithoutValidation("authorization", token);
         return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
     }

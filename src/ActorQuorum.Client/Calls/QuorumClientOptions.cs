@@ -1,3 +1,8 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Client.Calls;
+
 namespace ActorQuorum.Client;
 
 /// <summary>Settings of a <see cref="QuorumClient"/>.</summary>
@@ -5,6 +10,7 @@ public sealed record QuorumClientOptions
 {
     /// <summary>
     /// The nodes' client addresses, in the order in which they are tried: <c>host:port</c>, or <c>https://host:port</c> for TLS.
+    /// One string can have several, with commas between them.
     /// </summary>
     public required IReadOnlyList<string> Endpoints { get; init; }
 
@@ -27,4 +33,25 @@ public sealed record QuorumClientOptions
 
     /// <summary>The timeout for a request, including retries on other nodes. The default is 10 seconds.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
+
+    /// <summary>Reads a connection string, such as <c>10.0.0.1:2391,10.0.0.2:2391;User=shop;Password=secret</c>.</summary>
+    /// <param name="connectionString">The properties as pairs with semicolons between them. The endpoints need no name.</param>
+    /// <returns>The settings.</returns>
+    /// <exception cref="ArgumentException">The text is invalid.</exception>
+    public static QuorumClientOptions Parse(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        return ConnectionString.Parse(connectionString);
+    }
+
+    /// <summary>Keeps the password out of <see cref="ToString"/>.</summary>
+    [SuppressMessage("Style", "IDE0051", Justification = "The generated ToString calls it.")]
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append(CultureInfo.InvariantCulture, $"Endpoints = {string.Join(',', Endpoints.Select(EndpointAddress.HideSecrets))}")
+            .Append(CultureInfo.InvariantCulture, $", User = {User}, Password = {(Password is null ? "" : "***")}")
+            .Append(CultureInfo.InvariantCulture, $", AuthorityFile = {AuthorityFile}, CertificateFile = {CertificateFile}")
+            .Append(CultureInfo.InvariantCulture, $", KeyFile = {KeyFile}, RequestTimeout = {RequestTimeout}");
+        return true;
+    }
 }

@@ -6,15 +6,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>A watch that fails over to another node and resumes at the next revision.</summary>
+/// <summary>A watch with a stream of its own, which fails over to another node and resumes at the next revision.</summary>
 /// <param name="endpoints">The nodes.</param>
 /// <param name="timeout">How long to keep trying to resume. May be infinite.</param>
 internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
 {
-    // Asks the node to cancel the watch if the node loses its leader, because a node without a leader receives no changes.
-    private static readonly Metadata s_requireLeader = new() { { "hasleader", "true" } };
-    private static readonly TimeSpan s_retryDelay = TimeSpan.FromMilliseconds(200);
-
     /// <summary>Yields the responses that contain events, until cancelled.</summary>
     /// <exception cref="CompactedException">The next revision to read has been compacted.</exception>
     /// <exception cref="CallFailedException">The watch was rejected, or could not be resumed on any node.</exception>
@@ -29,7 +25,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         {
             var endpoint = inOrder[attempt % inOrder.Length];
             using var call = endpoint.Calls.AsyncDuplexStreamingCall(
-                EtcdMethods.Watch, null, new CallOptions(s_requireLeader, cancellationToken: cancellationToken));
+                EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: cancellationToken));
             WatchResponse? response;
             string reason;
             var isStarted = false;
@@ -39,9 +35,11 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 (isStarted, sinceLost) = (true, null);
                 if (response!.Canceled)
                 {
-                    reason = response.CancelReason.Split(" desc = ")[^1];
+                    if (response.CompactRevision > 0) throw WatchProtocol.Compacted(request.StartRevision, response);
+                    reason = WatchProtocol.GetCancelReason(response);
                     var isLoginRejected = endpoint.Login?.ResetIfRejected(reason) == true;
-                    if (!isLoginRejected || hasRetriedLogin) throw ToException(endpoint, request, response, reason);
+                    if (!isLoginRejected || hasRetriedLogin)
+                        throw new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
                     hasRetriedLogin = true;
                     break;
                 }
@@ -50,7 +48,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 if (response.Events.Count > 0) yield return response;
 
                 // Nodes of earlier releases can report progress for a revision before the last event.
-                if (!response.Created) request.StartRevision = Math.Max(request.StartRevision, GetNextRevision(response));
+                if (!response.Created) request.StartRevision = Math.Max(request.StartRevision, WatchProtocol.GetNextRevision(response));
             }
 
             sinceLost ??= Stopwatch.StartNew();
@@ -58,7 +56,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 throw new CallFailedException(
                     CallFailure.NoQuorum,
                     $"no node can resume the watch at revision {request.StartRevision}; last error: {endpoint.Address}: {reason}.");
-            await Task.Delay(s_retryDelay, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(WatchProtocol.RetryDelay, cancellationToken).ConfigureAwait(false);
         }
     }
 
@@ -78,34 +76,8 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         catch (Exception e) when (e is RpcException or InvalidOperationException or IOException)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            if (e is RpcException error) ThrowIfPermanent(endpoint, error);
+            if (e is RpcException error && WatchProtocol.FindRefusal(endpoint, error) is { } refusal) throw refusal;
             return (null, e is RpcException failure ? Endpoint.GetMessage(failure) : e.Message);
         }
-    }
-
-    /// <summary>Throws if a retry cannot succeed, for example because the password is wrong.</summary>
-    private static void ThrowIfPermanent(Endpoint endpoint, RpcException error)
-    {
-        if (endpoint.Login?.ResetIfRejected(error.Status.Detail) == true) return;
-        if (error.StatusCode is StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated
-                or StatusCode.DataLoss
-            && endpoint.TranslateException(error) is { Failure: CallFailure.Refused } refusal)
-            throw refusal;
-    }
-
-    /// <summary>
-    /// Returns the revision from which to resume the watch. A revision is never split across responses, and a response without events
-    /// means that nothing changed up to the revision in its header.
-    /// </summary>
-    private static long GetNextRevision(WatchResponse response) =>
-        1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
-
-    private static Exception ToException(Endpoint endpoint, WatchCreateRequest request, WatchResponse response, string reason)
-    {
-        if (response.CompactRevision > 0)
-            return new CompactedException(
-                $"cannot watch from revision {request.StartRevision}: {(reason.Length > 0 ? reason : "it has been compacted")}",
-                response.CompactRevision);
-        return new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
     }
 }

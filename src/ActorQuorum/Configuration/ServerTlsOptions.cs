@@ -1,3 +1,7 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Text;
+
 namespace ActorQuorum.Configuration;
 
 /// <summary>Whether clients must present a certificate.</summary>
@@ -35,4 +39,15 @@ public sealed record ServerTlsOptions
 
     /// <summary>The file with the CA certificates used to validate client certificates (<c>server.tls.authority</c>).</summary>
     public string? Authority { get; init; }
+
+    /// <summary>Keeps the password out of <see cref="ToString"/>.</summary>
+    [SuppressMessage("Style", "IDE0051", Justification = "The generated ToString calls it.")]
+    private bool PrintMembers(StringBuilder builder)
+    {
+        builder.Append(CultureInfo.InvariantCulture, $"Certificate = {Certificate}, Key = {Key}")
+            .Append(CultureInfo.InvariantCulture, $", Password = {(Password is null ? "" : "***")}")
+            .Append(CultureInfo.InvariantCulture, $", ClientCertificates = {ClientCertificates}, AllowsPlain = {AllowsPlain}")
+            .Append(CultureInfo.InvariantCulture, $", Authority = {Authority}");
+        return true;
+    }
 }

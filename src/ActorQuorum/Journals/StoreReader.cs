@@ -115,7 +115,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         {
             return false;
         }
-        catch (QuorumException e) when (IsTemporary(e))
+        catch (QuorumException e) when (IsTemporary(e) && e.Error != QuorumError.Overloaded)
         {
             await Task.Delay(s_retryPause, Scheduler.Time, cancellationToken).AnyContext();
             return false;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 
@@ -54,6 +55,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
 
     private async Task SendAsync()
     {
+        Activity.Current = null;
         while (TakeBatch() is { } batch)
         {
             if (batch.Exists(write => write.CancellationToken.IsCancellationRequested))

@@ -12,6 +12,7 @@ internal static class StoreFailure
             QuorumError.NoSpace =>
                 " The store is full. Delete events or snapshots, raise the quota that is full, or free disk space.",
             QuorumError.TooLarge => " Set max-write-size and chunk-size below the nodes' limits.request-size, or raise that limit.",
+            _ when cause.Cause == FailureCause.CannotConnect => "",
             QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable when !EtcdErrors.IsStarting(cause.Message) =>
                 " The cluster may have no quorum. Check that a majority of the nodes is running.",
             _ => "",

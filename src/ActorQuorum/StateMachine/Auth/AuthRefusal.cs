@@ -14,14 +14,14 @@ internal static class AuthRefusal
     /// <summary>The user name is missing: the caller did not log in, or the request contains no name.</summary>
     public static Refusal NoUser { get; } = new(InvalidArgument, EtcdErrors.NoUser);
 
-    public static Refusal LoginFailed { get; } = new(InvalidArgument, "etcdserver: authentication failed, invalid user ID or password");
+    public static Refusal LoginFailed { get; } = new(InvalidArgument, EtcdErrors.LoginFailed);
 
     /// <summary>The user's password was changed after the token was issued, or the user was deleted.</summary>
     public static Refusal OldCredentials { get; } = new(InvalidArgument, EtcdErrors.OldCredentials);
 
     public static Refusal BadToken { get; } = new(Unauthenticated, EtcdErrors.BadToken);
 
-    public static Refusal Denied { get; } = new(PermissionDenied, "etcdserver: permission denied");
+    public static Refusal Denied { get; } = new(PermissionDenied, EtcdErrors.Denied);
 
     /// <summary>A client tried to log in while authentication is disabled.</summary>
     public static Refusal NotEnabled { get; } = new(FailedPrecondition, "etcdserver: authentication is not enabled");

@@ -43,7 +43,7 @@ internal sealed record Refusal(int Code, string Error)
     public static Refusal UnknownSort { get; } = new(InvalidArgument, "etcdserver: invalid sort option");
 
     /// <summary>A read, or a compaction, below the compacted revision.</summary>
-    public static Refusal Compacted { get; } = new(OutOfRange, "etcdserver: mvcc: required revision has been compacted");
+    public static Refusal Compacted { get; } = new(OutOfRange, EtcdErrors.Compacted);
 
     public static Refusal FutureRevision { get; } = new(OutOfRange, "etcdserver: mvcc: required revision is a future revision");
 

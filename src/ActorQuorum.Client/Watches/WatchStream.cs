@@ -1,0 +1,286 @@
+using System.Diagnostics;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Watches;
+
+/// <summary>
+/// Carries many watches on one gRPC stream, and resumes them on another node when it breaks. The stream is always read at once. The watch
+/// of a slow reader is cancelled at the node, and created again when the reader has caught up.
+/// </summary>
+/// <remarks>Callers of the public methods hold the lock of the <see cref="WatchBuffers"/>.</remarks>
+internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers, WatchKind kind)
+{
+    private const int MaxUnconfirmed = 1024;
+
+    /// <summary>Beyond this many in a client, a stream with an old token moves all its watches to a new connection.</summary>
+    private const int MaxSplitOffStreams = 64;
+
+    private static readonly WriteOptions s_moreFollow = new(WriteFlags.BufferHint);
+
+    private readonly HashSet<SharedWatch> _watches = [];
+
+    // These describe the current connection.
+    private readonly Dictionary<long, SharedWatch> _byId = [];
+    private readonly Queue<SharedWatch> _toCreate = new();
+    private readonly Queue<long> _toCancel = new();
+
+    /// <summary>A node answers the requests for new watches in their order, and a refusal has no id.</summary>
+    private readonly Queue<long> _unconfirmed = new();
+
+    private readonly ChangeSignal _hasRequests = new();
+    private long _lastId;
+    private bool _isRunning;
+
+    /// <summary>Whether the stream ends with its last watch, because no new watch can get it.</summary>
+    private bool _isSplitOff;
+
+    /// <summary>Takes the new watches once the node no longer accepts the token with which this stream was opened.</summary>
+    private WatchStream? _successor;
+
+    /// <summary>The stream that takes new watches instead of this one, or this one.</summary>
+    public WatchStream Newest => _successor is null ? this : _successor = _successor.Newest;
+
+    public void Add(SharedWatch watch)
+    {
+        watch.Stream = this;
+        _watches.Add(watch);
+        if (!watch.IsPaused) Resume(watch);
+        if (_isRunning) return;
+        _isRunning = true;
+        _ = Task.Run(RunAsync);
+    }
+
+    public void Resume(SharedWatch watch)
+    {
+        watch.IsPaused = false;
+        if (_successor is null)
+        {
+            _toCreate.Enqueue(watch);
+            _hasRequests.Set();
+            return;
+        }
+
+        Remove(watch);
+        Newest.Add(watch);
+    }
+
+    public void Remove(SharedWatch watch)
+    {
+        _watches.Remove(watch);
+        CancelAtNode(watch);
+    }
+
+    private void CancelAtNode(SharedWatch watch)
+    {
+        if (_byId.Remove(watch.Id)) _toCancel.Enqueue(watch.Id);
+        watch.Id = 0;
+        _hasRequests.Set();
+    }
+
+    private void Fail(SharedWatch watch, Exception failure)
+    {
+        Remove(watch);
+        watch.Fail(failure);
+    }
+
+    private void FailAll(Func<SharedWatch, Exception> createFailure)
+    {
+        foreach (var watch in _watches.ToList()) Fail(watch, createFailure(watch));
+    }
+
+    private async Task RunAsync()
+    {
+        Activity.Current = null;
+        while (true)
+        {
+            foreach (var endpoint in endpoints.InOrder().ToList())
+            {
+                var serving = ServeAsync(endpoint);
+                await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                lock (buffers.Gate)
+                {
+                    HandleEnd(endpoint, serving.Exception?.InnerException);
+                    _isRunning = _watches.Count > 0;
+                    if (!_isRunning && _isSplitOff) buffers.SplitOffStreams--;
+                    if (!_isRunning) return;
+                }
+
+                await Task.Delay(WatchProtocol.RetryDelay).ConfigureAwait(false);
+            }
+        }
+    }
+
+    /// <summary>Returns when the connection has failed, or is of no further use.</summary>
+    private async Task ServeAsync(Endpoint endpoint)
+    {
+        using var ended = new CancellationTokenSource();
+        using var call = endpoint.WatchCalls.AsyncDuplexStreamingCall(
+            EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: ended.Token));
+        var sending = SendAsync(call.RequestStream, ended);
+        try
+        {
+            while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+                lock (buffers.Gate)
+                    if (!TryHandle(endpoint, call.ResponseStream.Current))
+                        return;
+        }
+        finally
+        {
+            await ended.CancelAsync().ConfigureAwait(false);
+
+            // A write fails only if the stream has failed, and the read reports that.
+            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task SendAsync(IClientStreamWriter<WatchRequest> requests, CancellationTokenSource ended)
+    {
+        while (TakeRequests() is { } batch)
+        {
+            for (var i = 0; i < batch.Count; i++)
+            {
+                requests.WriteOptions = i < batch.Count - 1 ? s_moreFollow : null;
+                await requests.WriteAsync(batch[i], CancellationToken.None).ConfigureAwait(false);
+            }
+
+            if (batch.Count == 0) await _hasRequests.WaitAsync(ended.Token).ConfigureAwait(false);
+        }
+
+        await ended.CancelAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Returns null if the stream is no longer needed.</summary>
+    private List<WatchRequest>? TakeRequests()
+    {
+        lock (buffers.Gate)
+        {
+            if (_isSplitOff && _watches.Count == 0) return null;
+            List<WatchRequest> batch = [];
+            while (batch.Count < MaxUnconfirmed && _toCancel.TryDequeue(out var id))
+                batch.Add(new() { CancelRequest = new() { WatchId = id } });
+            while (_unconfirmed.Count < MaxUnconfirmed && _toCreate.TryDequeue(out var watch))
+                if (_watches.Contains(watch))
+                    batch.Add(Create(watch));
+            return batch;
+        }
+    }
+
+    private WatchRequest Create(SharedWatch watch)
+    {
+        watch.Id = ++_lastId;
+        _byId.Add(watch.Id, watch);
+        _unconfirmed.Enqueue(watch.Id);
+        return new()
+        {
+            CreateRequest = new()
+            {
+                WatchId = watch.Id,
+                Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
+                RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
+                StartRevision = watch.Next,
+                PrevKv = true,
+                ProgressNotify = true,
+            },
+        };
+    }
+
+    /// <summary>Returns false if the stream needs a new login.</summary>
+    private bool TryHandle(Endpoint endpoint, WatchResponse response)
+    {
+        var id = response.Created ? _unconfirmed.Dequeue() : response.WatchId;
+        if (response.Created && _unconfirmed.Count == MaxUnconfirmed / 2) _hasRequests.Set();
+        if (!_byId.TryGetValue(id, out var watch)) return true;
+        if (response.Canceled)
+        {
+            var reason = WatchProtocol.GetCancelReason(response);
+            if (!watch.HasRetriedLogin && endpoint.Login is { } login && Login.IsRejection(reason))
+            {
+                if (_successor is null) login.ResetIfRejected(reason);
+                return TryMoveToNewLogin(watch);
+            }
+
+            Fail(watch, response.CompactRevision > 0
+                ? WatchProtocol.Compacted(watch.Next, response)
+                : WatchErrors.Refused(endpoint, watch.Keys, reason, cause: null));
+        }
+        else if (response.Created)
+        {
+            watch.HasRetriedLogin = false;
+        }
+        else if (response.Events.Count == 0 || watch.TryAdd(response, buffers))
+        {
+            // Nodes of earlier releases can report progress for a revision before the last event.
+            watch.Next = Math.Max(watch.Next, WatchProtocol.GetNextRevision(response));
+        }
+        else
+        {
+            watch.IsPaused = true;
+            CancelAtNode(watch);
+        }
+
+        return true;
+    }
+
+    /// <summary>The node checks a token only when it creates a watch, so the watches that it has can stay.</summary>
+    private bool TryMoveToNewLogin(SharedWatch watch)
+    {
+        watch.HasRetriedLogin = true;
+        if (_successor is null)
+        {
+            if (_isSplitOff || buffers.SplitOffStreams >= MaxSplitOffStreams) return false;
+            SplitOff();
+            _successor = new(endpoints, buffers, kind);
+        }
+
+        Resume(watch);
+        return true;
+    }
+
+    private void SplitOff()
+    {
+        _isSplitOff = true;
+        buffers.SplitOffStreams++;
+    }
+
+    /// <summary>Fails the watches that cannot resume, and prepares the others for the next connection.</summary>
+    private void HandleEnd(Endpoint endpoint, Exception? error)
+    {
+        foreach (var watch in _byId.Values) watch.Id = 0;
+        _byId.Clear();
+        if (error is ObjectDisposedException)
+        {
+            FailAll(_ => new ObjectDisposedException(nameof(QuorumClient)));
+        }
+        else if (error is RpcException ended && WatchProtocol.FindRefusal(endpoint, ended) is { } refusal)
+        {
+            if (ended.StatusCode == StatusCode.DataLoss && _watches.Count > 1) Split();
+            else FailAll(watch => WatchErrors.Refused(endpoint, watch.Keys, refusal.Message, refusal));
+        }
+        else if (kind == WatchKind.Unbroken)
+        {
+            FailAll(_ => new QuorumException(QuorumError.NoLeader, $"the watch at {endpoint.Address} was interrupted", error));
+        }
+
+        _toCancel.Clear();
+        _unconfirmed.Clear();
+        _toCreate.Clear();
+        foreach (var watch in _watches.Where(watch => !watch.IsPaused)) _toCreate.Enqueue(watch);
+    }
+
+    /// <summary>A lost value ends the stream, and the node does not say whose it is. Halving the watches finds that out.</summary>
+    private void Split()
+    {
+        var other = new WatchStream(endpoints, buffers, kind);
+        other.SplitOff();
+        foreach (var watch in _watches.Take(_watches.Count / 2).ToList())
+        {
+            _watches.Remove(watch);
+            other.Add(watch);
+        }
+    }
+}

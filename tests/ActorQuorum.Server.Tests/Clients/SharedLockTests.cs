@@ -1,0 +1,77 @@
+using ActorQuorum.DistributedLock;
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using Medallion.Threading;
+
+namespace ActorQuorum.Server.Tests.Clients;
+
+public sealed class SharedLockTests
+{
+    private static readonly QuorumLockOptions s_lasting = new() { TimeToLive = TimeSpan.FromHours(1) };
+
+    /// <summary>After each step, exactly those hold the lock whom a fair queue admits.</summary>
+    [Theory]
+    [InlineData(1, 0)]
+    [InlineData(2, 0)]
+    [InlineData(3, 2)]
+    [InlineData(4, 5)]
+    public async Task The_holders_are_the_first_of_the_queue(int seed, int places)
+    {
+        var random = new Random(seed);
+        await using var served = await ServedNode.StartAsync();
+        await using var near = new QuorumLocks(served.Store, s_lasting);
+        await using var far = new QuorumLocks(served.Connect().Store, s_lasting);
+        await served.Store.PutAsync("name/data", "is no candidate").InTime();
+        List<(bool IsReader, CancellationTokenSource Leave, Task<QuorumLock> Held)> queue = [];
+        for (var step = 0; step < 80; step++)
+        {
+            if (queue.Count > random.Next(12)) await LeaveAsync(random.Next(queue.Count));
+            else Join(random.Next(2) == 0 ? near : far, isReader: places == 0 && random.Next(3) > 0);
+            if (random.Next(10) == 0) await served.CompactAsync();
+            await Eventually.ShouldBeAsync(
+                async () => (await served.Store.RangeAsync(StoreRange.StartingWith("name/"))).Count == queue.Count + 1,
+                "the queue is stored");
+
+            var admitted = places > 0 ? places : Math.Max(1, queue.TakeWhile(entry => entry.IsReader).Count());
+            await Task.WhenAll(queue.Take(admitted).Select(entry => entry.Held)).InTime();
+            queue.Skip(admitted).ShouldAllBe(entry => !entry.Held.IsCompleted, $"step {step}");
+        }
+
+        void Join(QuorumLocks locks, bool isReader)
+        {
+            var leave = new CancellationTokenSource();
+            var held = places > 0 ? locks.AcquireSemaphoreAsync("name", places, leave.Token)
+                : isReader ? locks.AcquireReadAsync("name", leave.Token)
+                : locks.AcquireAsync("name", leave.Token);
+            queue.Add((isReader, leave, held));
+        }
+
+        async Task LeaveAsync(int place)
+        {
+            var (_, leave, held) = queue[place];
+            queue.RemoveAt(place);
+            await leave.CancelAsync();
+            if (await Record.ExceptionAsync(() => held.InTime()) is { } error) error.ShouldBeAssignableTo<OperationCanceledException>();
+            else await (await held).DisposeAsync();
+        }
+    }
+
+    [Fact]
+    public async Task DistributedLocks_handles_share_exclude_and_report_their_loss()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var locks = new QuorumLocks(served.Connect().Store, s_lasting);
+        var provider = new QuorumDistributedLockProvider(locks);
+        var (semaphore, shared) = (provider.CreateSemaphore("", 2), provider.CreateReaderWriterLock("shared"));
+
+        IDistributedSynchronizationHandle?[] handles =
+            [semaphore.Acquire(), await semaphore.TryAcquireAsync(), shared.AcquireReadLock(), await shared.TryAcquireReadLockAsync()];
+
+        semaphore.TryAcquire().ShouldBeNull();
+        shared.TryAcquireWriteLock().ShouldBeNull();
+        await Should.ThrowAsync<TimeoutException>(semaphore.AcquireAsync(TimeSpan.FromMilliseconds(50)).AsTask());
+        handles.ShouldAllBe(handle => !handle!.HandleLostToken.IsCancellationRequested);
+        await served.Store.DeleteAsync(StoreRange.All).InTime();
+        await Eventually.ShouldBeAsync(() => handles.All(handle => handle!.HandleLostToken.IsCancellationRequested), "all are lost");
+    }
+}
