@@ -3,9 +3,10 @@ using Medallion.Threading;
 
 namespace ActorQuorum.DistributedLock;
 
-/// <summary>Creates locks for programs that use <see cref="IDistributedLockProvider"/>.</summary>
+/// <summary>Creates locks for programs that use DistributedLock. Each handle is a <see cref="QuorumDistributedLockHandle"/>.</summary>
 /// <param name="locks">The underlying lock manager. Disposing it releases all locks.</param>
-public sealed class QuorumDistributedLockProvider(QuorumLocks locks) : IDistributedLockProvider
+public sealed class QuorumDistributedLockProvider(QuorumLocks locks)
+    : IDistributedLockProvider, IDistributedSemaphoreProvider, IDistributedReaderWriterLockProvider
 {
     /// <summary>Creates a lock object without acquiring it or contacting the cluster.</summary>
     /// <param name="name">The name of the lock. It can be any string, and no character has a special meaning.</param>
@@ -14,6 +15,26 @@ public sealed class QuorumDistributedLockProvider(QuorumLocks locks) : IDistribu
     {
         ArgumentNullException.ThrowIfNull(name);
         return new(locks, name);
+    }
+
+    /// <summary>Creates a semaphore without acquiring it. Its places are given out in the order of arrival.</summary>
+    /// <param name="name">The name. It can be any string that no lock uses.</param>
+    /// <param name="maxCount">The number of places. All users of the name must pass the same number.</param>
+    /// <returns>The semaphore.</returns>
+    public IDistributedSemaphore CreateSemaphore(string name, int maxCount)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
+        return new QuorumSemaphore(locks, name, maxCount);
+    }
+
+    /// <summary>Creates a reader-writer lock without acquiring it. A waiting writer holds up later readers.</summary>
+    /// <param name="name">The name. It can be any string. The plain lock of that name is the write lock.</param>
+    /// <returns>The lock.</returns>
+    public IDistributedReaderWriterLock CreateReaderWriterLock(string name)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        return new QuorumReaderWriterLock(locks, name);
     }
 
     IDistributedLock IDistributedLockProvider.CreateLock(string name) => CreateLock(name);

@@ -1,5 +1,5 @@
-using ActorQuorum;
 using ActorQuorum.DistributedLock;
+using ActorQuorum.GenericHost;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Medallion.Threading;
@@ -10,18 +10,21 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Adds locks to a program that uses dependency injection.</summary>
 public static class QuorumLockServiceCollectionExtensions
 {
-    /// <summary>Adds <see cref="QuorumLocks"/> and <see cref="IDistributedLockProvider"/> as singletons.</summary>
+    /// <summary>Adds <see cref="QuorumLocks"/> and DistributedLock's providers of locks, semaphores and reader-writer locks.</summary>
     /// <param name="services">The service collection.</param>
-    /// <param name="store">A factory for the cluster's store, or null to use the node registered by <c>AddActorQuorum</c>.</param>
+    /// <param name="store">A factory for the cluster's store, or null to use the host's node or client.</param>
     /// <param name="options">The lock settings, or null for the defaults.</param>
     /// <returns>The same service collection.</returns>
     public static IServiceCollection AddQuorumLocks(
         this IServiceCollection services, Func<IServiceProvider, QuorumStore>? store = null, QuorumLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        services.TryAddSingleton(
-            provider => new QuorumLocks(store?.Invoke(provider) ?? new(provider.GetRequiredService<IQuorumNode>()), options));
+        HostedQuorum.AddTo(services);
+        services.TryAddSingleton(provider => new QuorumLocks(
+            store?.Invoke(provider) ?? provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumLocks)), options));
         services.TryAddSingleton<IDistributedLockProvider, QuorumDistributedLockProvider>();
+        services.TryAddSingleton<IDistributedSemaphoreProvider, QuorumDistributedLockProvider>();
+        services.TryAddSingleton<IDistributedReaderWriterLockProvider, QuorumDistributedLockProvider>();
         return services;
     }
 }

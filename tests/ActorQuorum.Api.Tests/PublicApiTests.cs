@@ -11,6 +11,9 @@ public sealed class PublicApiTests
 
     private static readonly string s_source = Path.Combine(Repository.Root, "src");
 
+    /// <summary>The libraries to which the node's types have moved.</summary>
+    private static readonly string[] s_newHomes = ["ActorQuorum.Abstractions", "ActorQuorum.Hosting"];
+
     public static TheoryData<string> Libraries =>
     [
         .. Directory.EnumerateFiles(AppContext.BaseDirectory, "ActorQuorum*.dll").Select(file => Path.GetFileNameWithoutExtension(file))
@@ -31,12 +34,13 @@ public sealed class PublicApiTests
     }
 
     [SkippableFact]
-    public async Task Every_type_that_moved_to_Abstractions_resolves_through_its_former_assembly()
+    public async Task Every_type_that_moved_resolves_through_its_former_assembly()
     {
         Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
         var released = (await ReadCommittedLinesAsync())[NodeList].ToHashSet();
 
-        var moved = Assembly.Load("ActorQuorum.Abstractions").ExportedTypes.Where(type => released.Contains(type.FullName!)).ToList();
+        var moved = s_newHomes.SelectMany(home => Assembly.Load(home).ExportedTypes)
+            .Where(type => released.Contains(type.FullName!)).ToList();
 
         moved.ShouldNotBeEmpty();
         moved.Where(type => Type.GetType($"{type.FullName}, ActorQuorum") != type).ShouldBeEmpty("Add them to ForwardedTypes.cs.");
@@ -79,7 +83,7 @@ public sealed class PublicApiTests
             : line;
 
     private static string[] ReadListWithForwarded(string path) =>
-        path == NodeList ? [.. ReadList(path), .. ReadList($"src/ActorQuorum.Abstractions/{ListName}")] : ReadList(path);
+        [.. ReadList(path), .. path == NodeList ? s_newHomes.SelectMany(home => ReadList($"src/{home}/{ListName}")) : []];
 
     private static string[] ReadList(string path) =>
         Path.Combine(Repository.Root, path) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];

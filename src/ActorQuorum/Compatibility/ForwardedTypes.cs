@@ -2,19 +2,22 @@ using System.Runtime.CompilerServices;
 using ActorQuorum;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.DependencyInjection;
 
 // Programs that were compiled against an earlier release look for these types in this assembly.
-#pragma warning disable RS0016 // Their members are listed in ActorQuorum.Abstractions.
+#pragma warning disable RS0016 // Their members are listed in ActorQuorum.Abstractions and ActorQuorum.Hosting.
 [assembly: TypeForwardedTo(typeof(Bytes))]
 [assembly: TypeForwardedTo(typeof(CommandResult))]
 [assembly: TypeForwardedTo(typeof(CompactedException))]
 [assembly: TypeForwardedTo(typeof(Consistency))]
 [assembly: TypeForwardedTo(typeof(IQuorumNode))]
+[assembly: TypeForwardedTo(typeof(LeaderTerm))]
 [assembly: TypeForwardedTo(typeof(LeaseStatus))]
 [assembly: TypeForwardedTo(typeof(MemberInfo))]
 [assembly: TypeForwardedTo(typeof(NodeStatus))]
 [assembly: TypeForwardedTo(typeof(QuorumError))]
 [assembly: TypeForwardedTo(typeof(QuorumException))]
+[assembly: TypeForwardedTo(typeof(QuorumHealthChecksBuilderExtensions))]
 [assembly: TypeForwardedTo(typeof(QuorumLeases))]
 [assembly: TypeForwardedTo(typeof(QuorumLock))]
 [assembly: TypeForwardedTo(typeof(QuorumLockOptions))]

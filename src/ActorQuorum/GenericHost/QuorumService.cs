@@ -7,7 +7,8 @@ namespace ActorQuorum.GenericHost;
 /// Runs a node in a generic host. The node is already running when this service is created. When the host stops, the node hands over its
 /// leadership, finishes its requests and stops.
 /// </summary>
-internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services) : IHostedLifecycleService
+internal sealed class QuorumService(QuorumNode node, QuorumBuilder builder, IServiceProvider services)
+    : IHostedLifecycleService, INodeService
 {
     private const int FailureExitCode = 1;
 

@@ -1,6 +1,7 @@
 using ActorQuorum;
 using ActorQuorum.Configuration;
 using ActorQuorum.GenericHost;
+using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -51,6 +52,7 @@ public static class QuorumServiceCollectionExtensions
         services.AddSingleton(provider => provider.GetRequiredService<QuorumStart>().Node);
         FollowerProbeLogger.AddTo(services);
         services.AddSingleton<IQuorumNode>(provider => provider.GetRequiredService<QuorumNode>());
+        services.TryAddSingleton<QuorumStore>(provider => provider.GetRequiredService<QuorumNode>().Store);
         services.AddSingleton<IHostedService>(provider => new QuorumService(provider.GetRequiredService<QuorumNode>(), builder, provider));
         return services;
     }
@@ -68,19 +70,12 @@ public static class QuorumServiceCollectionExtensions
     /// </para>
     /// <para>
     /// A service that ignores its token, or whose process was paused, may still be running when the next leader starts its instance.
-    /// Use the term as a fencing token to protect external systems (docs/dotnet/locks.md).
+    /// Use the term as a fencing token to protect external systems (docs/dotnet/locks.md). A host with only a client uses a lock.
     /// </para>
     /// </remarks>
     /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
     /// <param name="services">The service collection.</param>
     /// <returns>The same service collection, for chaining.</returns>
     public static IServiceCollection AddLeaderHostedService<T>(this IServiceCollection services)
-        where T : class, IHostedService
-    {
-        ArgumentNullException.ThrowIfNull(services);
-        services.TryAddScoped<LeaderScope>();
-        services.TryAddScoped(provider => provider.GetRequiredService<LeaderScope>().Term);
-        services.TryAddScoped<T>();
-        return services.AddHostedService<LeaderService<T>>();
-    }
+        where T : class, IHostedService => services.AddLeaderHostedService<T>(name: null);
 }

@@ -1,9 +1,11 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using ActorQuorum.Configuration;
+using ActorQuorum.GenericHost;
 using ActorQuorum.Node;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -139,6 +141,13 @@ public sealed partial class QuorumNode
         ArgumentNullException.ThrowIfNull(work);
         return new LeaderWork(work, () => SuccessorWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
     }
+
+    Task IEmbeddedNode.WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken cancellationToken) =>
+        WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken);
+
+    IHealthCheck IEmbeddedNode.ReadyCheck => new ReadyCheck(this);
+
+    IHealthCheck IEmbeddedNode.LeaderCheck => new LeaderHealthCheck(this);
 
     /// <summary>How long the next leader waits after its election before it starts its work. Zero if there is no other member.</summary>
     internal TimeSpan SuccessorWorkDelay => LeaderDelay.For(_instance.Actors.View.MostMembers, _options.Election.Timeout);

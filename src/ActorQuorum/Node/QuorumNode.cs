@@ -4,6 +4,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Duties.Members;
+using ActorQuorum.GenericHost;
 using ActorQuorum.Joining;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
@@ -19,7 +20,7 @@ namespace ActorQuorum;
 
 /// <summary>A node of a cluster, running in this process.</summary>
 /// <remarks>If the node leaves its cluster or is reset, it restarts internally. This object remains valid.</remarks>
-public sealed partial class QuorumNode : IQuorumNode, IAsyncDisposable, IDisposable
+public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDisposable, IDisposable
 {
     private readonly LastingServices _services;
     private readonly NodeOptions _options;

@@ -1,4 +1,4 @@
-using ActorQuorum.GenericHost;
+using ActorQuorum.Node;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;

@@ -1,6 +1,6 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
@@ -11,11 +11,14 @@ namespace ActorQuorum.GenericHost;
 /// </summary>
 internal static class FollowerProbeLogger
 {
+    private const string HealthService =
+        "Microsoft.Extensions.Diagnostics.HealthChecks.DefaultHealthCheckService, Microsoft.Extensions.Diagnostics.HealthChecks";
+
     public static void AddTo(IServiceCollection services)
     {
-        // The type is internal. If .NET renames it, the entries keep their level.
-        if (typeof(HealthCheckService).Assembly.GetType($"{typeof(HealthCheckService).Namespace}.DefaultHealthCheckService") is { } service)
-            services.TryAddSingleton(typeof(ILogger<>).MakeGenericType(service), typeof(Lowering<>).MakeGenericType(service));
+        // The type is internal. If .NET renames it, or the program is native, the entries keep their level.
+        if (!RuntimeFeature.IsDynamicCodeSupported || Type.GetType(HealthService) is not { } service) return;
+        services.TryAddSingleton(typeof(ILogger<>).MakeGenericType(service), typeof(Lowering<>).MakeGenericType(service));
     }
 
     private sealed class Lowering<T>(ILoggerFactory loggers) : ILogger<T>
@@ -32,7 +35,7 @@ internal static class FollowerProbeLogger
         {
             var isFollower = state is IReadOnlyList<KeyValuePair<string, object?>> fields && fields.Any(field =>
                 field is { Key: "HealthCheckDescription", Value: string text }
-                && text.StartsWith(ReadyCheck.FollowerPrefix, StringComparison.Ordinal));
+                && text.StartsWith(HostLeaderCheck.FollowerPrefix, StringComparison.Ordinal));
             _inner.Log(isFollower ? LogLevel.Debug : logLevel, eventId, state, exception, formatter);
         }
     }

@@ -1,14 +1,12 @@
+using ActorQuorum.GenericHost;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace ActorQuorum.GenericHost;
+namespace ActorQuorum.Node;
 
 /// <summary>The readiness check of .NET's generic host and of Akka.Hosting.</summary>
 internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
 {
-    /// <summary>How the description of a follower begins.</summary>
-    public const string FollowerPrefix = "The leader is ";
-
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
@@ -28,7 +26,7 @@ internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
             await node.Store.GetAsync("health", Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
             var status = node.Status;
             if (status.GetProblem() is { } problem) return new(failureStatus, problem);
-            var role = node.IsLeader ? "This node is the leader." : $"{FollowerPrefix}{node.Leader?.Name}.";
+            var role = node.IsLeader ? "This node is the leader." : $"{HostLeaderCheck.FollowerPrefix}{node.Leader?.Name}.";
             var problems = string.Join(' ', status.Problems);
             return status.GetOwnProblems().Any()
                 ? HealthCheckResult.Degraded(problems)
@@ -53,5 +51,5 @@ internal sealed class LeaderHealthCheck(QuorumNode node) : IHealthCheck
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
         Task.FromResult(node.IsLeader ? HealthCheckResult.Healthy("This node is the leader.") : new(
             context.Registration.FailureStatus,
-            node.Leader is { } leader ? $"{ReadyCheck.FollowerPrefix}{leader.Name}." : "There is no leader."));
+            node.Leader is { } leader ? $"{HostLeaderCheck.FollowerPrefix}{leader.Name}." : "There is no leader."));
 }

@@ -3,11 +3,11 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Adds health checks for the node registered with <c>AddActorQuorum</c>.</summary>
+/// <summary>Adds health checks for the node from <c>AddActorQuorum</c>, or the client from <c>AddQuorumClient</c>.</summary>
 public static class QuorumHealthChecksBuilderExtensions
 {
     /// <summary>
-    /// Adds a readiness check, which is healthy while this node can reach a leader and has caught up with the log.
+    /// Adds a readiness check, which is healthy while a quorum answers the client. A node must also have caught up with the log.
     /// </summary>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
@@ -16,11 +16,17 @@ public static class QuorumHealthChecksBuilderExtensions
     /// <returns>The same builder.</returns>
     public static IHealthChecksBuilder AddActorQuorum(
         this IHealthChecksBuilder builder, string name = "actorquorum", HealthStatus? failureStatus = null,
-        IEnumerable<string>? tags = null) =>
-        builder.AddCheck<ReadyCheck>(name, failureStatus, tags ?? ["ready"]);
+        IEnumerable<string>? tags = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        HostedQuorum.AddTo(builder.Services);
+        return builder.AddCheck<HostReadyCheck>(name, failureStatus, tags ?? ["ready"]);
+    }
 
     /// <summary>Adds a check that is healthy only on the leader, for example to make a load balancer route requests to it.</summary>
-    /// <remarks>The check fails on all other nodes, so map it to a separate endpoint (docs/dotnet/embed.md).</remarks>
+    /// <remarks>
+    /// Without a node, the leader is a replica that runs a leader service. The check fails on all others, so map it to a separate endpoint.
+    /// </remarks>
     /// <param name="builder">The health checks builder.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="failureStatus">The status on the other nodes; null for <see cref="HealthStatus.Unhealthy"/>.</param>
@@ -32,6 +38,7 @@ public static class QuorumHealthChecksBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         FollowerProbeLogger.AddTo(builder.Services);
-        return builder.AddCheck<LeaderHealthCheck>(name, failureStatus, tags ?? ["leader"]);
+        HostedQuorum.AddTo(builder.Services);
+        return builder.AddCheck<HostLeaderCheck>(name, failureStatus, tags ?? ["leader"]);
     }
 }

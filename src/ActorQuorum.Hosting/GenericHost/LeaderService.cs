@@ -1,3 +1,4 @@
+using ActorQuorum.Locks;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -5,19 +6,40 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.GenericHost;
 
 /// <summary>
-/// Runs a hosted service while this node is the leader. Each run gets a new scope and a new instance. A failed service is
-/// restarted with exponential backoff.
+/// Runs a hosted service while this node is the leader, or this replica holds a lock. Each run gets a new scope and a new instance. A
+/// failed service is restarted with exponential backoff.
 /// </summary>
-internal sealed class LeaderService<T>(
-    QuorumNode node, IServiceProvider services, ILogger<LeaderService<T>> log, TimeProvider? time = null)
-    : BackgroundService, IHostedLifecycleService
+internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleService
     where T : class, IHostedService
 {
     private static readonly TimeSpan s_firstPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
-    private readonly TimeProvider _time = time ?? TimeProvider.System;
+    private readonly IServiceProvider _services;
+    private readonly ILogger _log;
+    private readonly TimeProvider _time;
+    private readonly Func<Func<LeaderTerm, CancellationToken, Task>, CancellationToken, Task> _whileLeading;
+    private readonly string _self;
+
+    public LeaderService(IServiceProvider services, string? lockName, QuorumLockOptions? options)
+    {
+        _services = services;
+        _log = services.GetRequiredService<ILogger<LeaderService<T>>>();
+        _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+        var quorum = services.GetRequiredService<HostedQuorum>();
+        if (lockName is null && quorum.Node is { } node)
+        {
+            _whileLeading = node.WhileLeadingAsync;
+            _self = "node";
+            return;
+        }
+
+        lockName ??= $"leaders/{services.GetService<IHostEnvironment>()?.ApplicationName}/{typeof(T)}";
+        var held = services.GetRequiredService<HeldLeaderships>();
+        _whileLeading = new LockLeadership(quorum.GetStore("AddLeaderHostedService"), lockName, options, held, _log).RunAsync;
+        _self = "replica";
+    }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -28,34 +50,34 @@ internal sealed class LeaderService<T>(
     /// hand over its leadership while the service is still running.
     /// </summary>
     public Task StoppingAsync(CancellationToken cancellationToken) =>
-        services.GetServices<IHostedService>().SkipWhile(service => service != this).OfType<QuorumService>().Any()
+        _services.GetServices<IHostedService>().SkipWhile(service => service != this).OfType<INodeService>().Any()
             ? StopAsync(cancellationToken)
             : Task.CompletedTask;
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
-        node.WhileLeadingAsync((role, leadershipToken) => RunUntilDoneAsync(new(role.Term), leadershipToken), stoppingToken);
+    protected override Task ExecuteAsync(CancellationToken stoppingToken) => _whileLeading(RunUntilDoneAsync, stoppingToken);
 
     private async Task RunUntilDoneAsync(LeaderTerm term, CancellationToken leadershipToken)
     {
         var pause = s_firstPause;
         while (true)
         {
-            log.LogInformation("{Service} is starting because this node is the leader in term {Term}", typeof(T).Name, term.Number);
+            _log.LogInformation(
+                "{Service} is starting because this {Kind} is the leader in term {Term}", typeof(T).Name, _self, term.Number);
             var startTime = _time.GetTimestamp();
             var error = await RunOnceAsync(term, leadershipToken).ConfigureAwait(false);
             if (error is null || leadershipToken.IsCancellationRequested)
             {
                 if (error is null or OperationCanceledException)
-                    log.LogInformation("{Service} has stopped in term {Term}", typeof(T).Name, term.Number);
+                    _log.LogInformation("{Service} has stopped in term {Term}", typeof(T).Name, term.Number);
                 else
-                    log.LogError(error, "{Service} failed while stopping in term {Term}", typeof(T).Name, term.Number);
+                    _log.LogError(error, "{Service} failed while stopping in term {Term}", typeof(T).Name, term.Number);
                 return;
             }
 
             if (_time.GetElapsedTime(startTime) > s_maxPause) pause = s_firstPause;
-            log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
+            _log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
             await Task.Delay(pause, _time, leadershipToken).ConfigureAwait(false);
             pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
         }
@@ -66,7 +88,7 @@ internal sealed class LeaderService<T>(
     {
         try
         {
-            await using var scope = services.CreateAsyncScope();
+            await using var scope = _services.CreateAsyncScope();
             scope.ServiceProvider.GetRequiredService<LeaderScope>().Term = term;
             var service = scope.ServiceProvider.GetRequiredService<T>();
             try
@@ -119,7 +141,7 @@ internal sealed class LeaderService<T>(
         }
         catch (TimeoutException) when (!stop.IsCompleted)
         {
-            log.LogWarning(
+            _log.LogWarning(
                 "{Service} is still running {Seconds} s after its cancellation. Another node can start it now. "
                 + "Make it observe its cancellation token",
                 typeof(T).Name, s_stopTimeout.TotalSeconds);

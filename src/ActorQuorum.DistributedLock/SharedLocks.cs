@@ -1,0 +1,62 @@
+using ActorQuorum.Locks;
+using Medallion.Threading;
+
+namespace ActorQuorum.DistributedLock;
+
+internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount) : IDistributedSemaphore
+{
+    private readonly Acquisition _place = new(
+        $"The semaphore {name}", (wait, stop) => locks.TryAcquireSemaphoreAsync(LockName.ToValid(name), maxCount, wait, stop));
+
+    public string Name => name;
+
+    public int MaxCount => maxCount;
+
+    public IDistributedSynchronizationHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        _place.Acquire(timeout, cancellationToken);
+
+    public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        _place.AcquireAsync(timeout, cancellationToken);
+
+    public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _place.TryAcquire(timeout, cancellationToken);
+
+    public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _place.TryAcquireAsync(timeout, cancellationToken);
+}
+
+/// <summary>Its write lock is the plain lock of the same name.</summary>
+internal sealed class QuorumReaderWriterLock(QuorumLocks locks, string name) : IDistributedReaderWriterLock
+{
+    private readonly Acquisition _read =
+        new($"The read lock {name}", (wait, stop) => locks.TryAcquireReadAsync(LockName.ToValid(name), wait, stop));
+
+    private readonly Acquisition _write =
+        new($"The write lock {name}", (wait, stop) => locks.TryAcquireAsync(LockName.ToValid(name), wait, stop));
+
+    public string Name => name;
+
+    public IDistributedSynchronizationHandle AcquireReadLock(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        _read.Acquire(timeout, cancellationToken);
+
+    public ValueTask<IDistributedSynchronizationHandle> AcquireReadLockAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        _read.AcquireAsync(timeout, cancellationToken);
+
+    public IDistributedSynchronizationHandle? TryAcquireReadLock(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _read.TryAcquire(timeout, cancellationToken);
+
+    public ValueTask<IDistributedSynchronizationHandle?> TryAcquireReadLockAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _read.TryAcquireAsync(timeout, cancellationToken);
+
+    public IDistributedSynchronizationHandle AcquireWriteLock(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        _write.Acquire(timeout, cancellationToken);
+
+    public ValueTask<IDistributedSynchronizationHandle> AcquireWriteLockAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        _write.AcquireAsync(timeout, cancellationToken);
+
+    public IDistributedSynchronizationHandle? TryAcquireWriteLock(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _write.TryAcquire(timeout, cancellationToken);
+
+    public ValueTask<IDistributedSynchronizationHandle?> TryAcquireWriteLockAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        _write.TryAcquireAsync(timeout, cancellationToken);
+}

@@ -1,0 +1,47 @@
+using ActorQuorum.Client;
+using ActorQuorum.Stores;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.GenericHost;
+
+/// <summary>What this package needs of a node in the same process. The package does not depend on the node.</summary>
+internal interface IEmbeddedNode : IQuorumNode
+{
+    IHealthCheck ReadyCheck { get; }
+
+    IHealthCheck LeaderCheck { get; }
+
+    Task WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken cancellationToken);
+}
+
+/// <summary>Marks the hosted service that stops the node.</summary>
+internal interface INodeService;
+
+/// <summary>Finds the node or the client of a host. If it has both, the node is used.</summary>
+internal sealed class HostedQuorum(IServiceCollection registrations, IServiceProvider services)
+{
+    /// <summary>A program can also have added a node that it has started itself.</summary>
+    public IEmbeddedNode? Node =>
+        registrations.LastOrDefault(service => service.ServiceType.IsAssignableTo(typeof(IEmbeddedNode))) is { } node
+            ? (IEmbeddedNode?)services.GetService(node.ServiceType)
+            : null;
+
+    public static void AddTo(IServiceCollection services) => services.TryAddSingleton(provider => new HostedQuorum(services, provider));
+
+    /// <param name="user">The call that needs the client, for the error.</param>
+    public QuorumClient GetClient(string user) => services.GetService<QuorumClient>() ?? throw new InvalidOperationException(
+        $"{user} needs a quorum. Add builder.AddQuorumClient(\"quorum\") for a cluster, or services.AddActorQuorum(...) for a node.");
+
+    /// <inheritdoc cref="GetClient"/>
+    public QuorumStore GetStore(string user) =>
+        (services.GetService<IQuorumNode>() ?? Node) is { } node ? new(node) : GetClient(user).Store;
+}
+
+/// <summary>The settings of a host's client, for those who need one before the host is built.</summary>
+internal sealed record AddedClient(QuorumClientOptions Options)
+{
+    public static AddedClient? Find(IServiceCollection services) =>
+        services.FirstOrDefault(service => service.ServiceType == typeof(AddedClient))?.ImplementationInstance as AddedClient;
+}

@@ -1,0 +1,76 @@
+using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.GenericHost;
+using ActorQuorum.Stores;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds a client of a cluster to a program that uses the generic host.</summary>
+public static class QuorumClientHostingExtensions
+{
+    /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
+    /// <param name="builder">The host's builder.</param>
+    /// <param name="connection">The name of an entry in <c>ConnectionStrings</c>, or a connection string.</param>
+    /// <returns>The same builder.</returns>
+    /// <exception cref="ArgumentException">The connection string is missing or invalid.</exception>
+    /// <exception cref="InvalidOperationException">A client was already added.</exception>
+    public static IHostApplicationBuilder AddQuorumClient(this IHostApplicationBuilder builder, string connection)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(connection);
+        var text = connection.AsSpan().ContainsAny(':', '=') ? connection : builder.Configuration.GetConnectionString(connection);
+        if (string.IsNullOrEmpty(text))
+        {
+            throw new ArgumentException(
+                $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
+                + $"or the variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
+        }
+
+        builder.Services.AddQuorumClient(text);
+        return builder;
+    }
+
+    /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
+    /// <param name="services">The service collection.</param>
+    /// <param name="connectionString">See <see cref="QuorumClientOptions.Parse"/>.</param>
+    public static IServiceCollection AddQuorumClient(this IServiceCollection services, string connectionString) =>
+        services.AddQuorumClient(QuorumClientOptions.Parse(connectionString));
+
+    /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
+    /// <param name="services">The service collection.</param>
+    /// <param name="section">A connection string, or a key for each property of <see cref="QuorumClientOptions"/>.</param>
+    public static IServiceCollection AddQuorumClient(this IServiceCollection services, IConfigurationSection section)
+    {
+        ArgumentNullException.ThrowIfNull(section);
+        if (section.Value is [_, ..] text) return services.AddQuorumClient(text);
+        var settings = section.GetChildren().Select(child => (child.Key, GetText(child)));
+        return services.AddQuorumClient(ConnectionString.Read(settings, $"The configuration section '{section.Path}'"));
+
+        static string? GetText(IConfigurationSection setting) =>
+            setting.Value is [_, ..] value ? value : string.Join(',', setting.GetChildren().Select(item => item.Value));
+    }
+
+    /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
+    /// <param name="services">The service collection.</param>
+    /// <param name="options">The settings.</param>
+    /// <returns>The same service collection.</returns>
+    /// <exception cref="ArgumentException">A setting is invalid.</exception>
+    /// <exception cref="InvalidOperationException">A client was already added.</exception>
+    public static IServiceCollection AddQuorumClient(this IServiceCollection services, QuorumClientOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (AddedClient.Find(services) is not null)
+            throw new InvalidOperationException("AddQuorumClient was already called. For another cluster, create a QuorumClient yourself.");
+
+        // This reports a wrong address or certificate at once.
+        new QuorumClient(options).Dispose();
+        services.AddSingleton(new AddedClient(options));
+        services.AddSingleton(_ => new QuorumClient(options));
+        HostedQuorum.AddTo(services);
+        services.TryAddSingleton(provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumStore)));
+        return services;
+    }
+}

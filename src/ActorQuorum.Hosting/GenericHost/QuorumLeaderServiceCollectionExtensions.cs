@@ -1,0 +1,50 @@
+using System.Diagnostics.CodeAnalysis;
+using ActorQuorum;
+using ActorQuorum.GenericHost;
+using ActorQuorum.Locks;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds work that only one replica of a program may do.</summary>
+public static class QuorumLeaderServiceCollectionExtensions
+{
+    /// <summary>Adds a hosted service that runs on one replica at a time.</summary>
+    /// <remarks>
+    /// <para>
+    /// The replica that gets the service's lock creates <typeparamref name="T"/> in a new scope, and starts it. The service can inject a
+    /// <see cref="LeaderTerm"/>. Its token is cancelled when the lock is lost, or the host stops.
+    /// </para>
+    /// <para>
+    /// After an exception, the service restarts in a second. The delay doubles with each failure, up to one minute. A service that ignores
+    /// its token, or whose process was paused, can overlap with its successor. So use the term as a fencing token (docs/dotnet/locks.md).
+    /// </para>
+    /// </remarks>
+    /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
+    /// <param name="services">The service collection.</param>
+    /// <param name="name">
+    /// The name of the lock. By default, it is <c>leaders/APPLICATION/CLASS</c>, and a host with a node follows the node's leadership.
+    /// </param>
+    /// <param name="options">The settings of the lock, or null for the defaults.</param>
+    /// <returns>The same service collection.</returns>
+    /// <exception cref="ArgumentException">The name is empty.</exception>
+    public static IServiceCollection AddLeaderHostedService<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(
+        this IServiceCollection services, string? name = null, QuorumLockOptions? options = null)
+        where T : class, IHostedService
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (name is not null) ArgumentException.ThrowIfNullOrEmpty(name);
+        HostedQuorum.AddTo(services);
+        services.TryAddSingleton<HeldLeaderships>();
+        services.TryAddScoped<LeaderScope>();
+        services.TryAddScoped(provider => provider.GetRequiredService<LeaderScope>().Term);
+        services.TryAddScoped<T>();
+
+        // AddHostedService adds each type only once, but a class can run under several names.
+        return name is null ? services.AddHostedService(Create) : services.AddSingleton<IHostedService>(Create);
+
+        LeaderService<T> Create(IServiceProvider provider) => new(provider, name, options);
+    }
+}

@@ -1,0 +1,81 @@
+using ActorQuorum;
+using ActorQuorum.Client;
+using ActorQuorum.GenericHost;
+using ActorQuorum.LiveSettings;
+using ActorQuorum.Stores;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Adds settings that are stored in a quorum, and that change while the program runs.</summary>
+public static class QuorumConfigurationExtensions
+{
+    /// <summary>Adds the keys under a prefix to the configuration. They override the earlier sources.</summary>
+    /// <remarks>
+    /// After <c>AddQuorumClient</c>, this call reads the settings. With a node, the host reads them before it creates its hosted services.
+    /// </remarks>
+    /// <param name="builder">The host's builder.</param>
+    /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
+    /// <param name="optional">Whether the program starts even if it cannot read the settings. They then appear later.</param>
+    /// <param name="patience">How long the start waits through an outage. By default, it waits for one request.</param>
+    /// <returns>The same builder.</returns>
+    /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
+    public static IHostApplicationBuilder AddQuorumConfiguration(
+        this IHostApplicationBuilder builder, string prefix, bool optional = false, TimeSpan patience = default)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        var provider = new QuorumConfigurationProvider(AsFolder(prefix), optional, patience);
+        var hasNode = builder.Services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode)));
+        if (!hasNode && AddedClient.Find(builder.Services) is { } added) provider.Connect = () => Own(new(added.Options));
+        builder.Configuration.Add(provider);
+        HostedQuorum.AddTo(builder.Services);
+
+        // The host creates its services in this order, so the others see the settings of a node.
+        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services => new SettingsService(provider, services)));
+        return builder;
+
+        static (QuorumStore, IDisposable) Own(QuorumClient client) => (client.Store, client);
+    }
+
+    /// <summary>Adds the keys under a prefix to a configuration without a host.</summary>
+    /// <param name="builder">The configuration's builder.</param>
+    /// <param name="store">The store of a client or of a running node.</param>
+    /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
+    /// <param name="optional">Whether the configuration is built even if the settings cannot be read. They then appear later.</param>
+    /// <param name="patience">How long to wait through an outage. By default, it waits for one request.</param>
+    /// <returns>The same builder.</returns>
+    public static IConfigurationBuilder AddQuorum(
+        this IConfigurationBuilder builder, QuorumStore store, string prefix, bool optional = false, TimeSpan patience = default)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(store);
+        ArgumentException.ThrowIfNullOrEmpty(prefix);
+        return builder.Add(new QuorumConfigurationProvider(AsFolder(prefix), optional, patience) { Connect = () => (store, null) });
+    }
+
+    /// <summary>The prefix <c>settings</c> must not select <c>settings2/</c>.</summary>
+    private static string AsFolder(string prefix) => prefix[^1] is '/' or ':' ? prefix : $"{prefix}/";
+
+    /// <summary>Gives a provider what exists only in a built host, and stops it with the host.</summary>
+    private sealed class SettingsService : IHostedService, IDisposable
+    {
+        private readonly QuorumConfigurationProvider _provider;
+
+        public SettingsService(QuorumConfigurationProvider provider, IServiceProvider services)
+        {
+            _provider = provider;
+            provider.StartLogging(services.GetRequiredService<ILogger<QuorumConfigurationProvider>>());
+            provider.Connect ??= () => (services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration)), null);
+            provider.Load();
+        }
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public void Dispose() => _provider.Stop();
+    }
+}

@@ -1,0 +1,114 @@
+using ActorQuorum.Copies;
+using ActorQuorum.Stores;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorQuorum.LiveSettings;
+
+/// <summary>Gives the keys under a prefix as settings. The key <c>PREFIX</c> + <c>Shop/Title</c> is <c>Shop:Title</c>.</summary>
+/// <remarks>It is its own source, so a builder that builds its sources again gets the same running provider.</remarks>
+internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional, TimeSpan patience)
+    : ConfigurationProvider, IConfigurationSource, IDisposable
+{
+    private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
+    private volatile ILogger _log = NullLogger.Instance;
+    private volatile LocalCopy? _copy;
+    private IDisposable? _client;
+    private int _users;
+    private IReadOnlyDictionary<Bytes, StoreEntry>? _shown;
+
+    /// <summary>Opens the store, and returns the client if this provider owns it. It is null while a host's node has not started.</summary>
+    public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
+
+    public IConfigurationProvider Build(IConfigurationBuilder builder)
+    {
+        Interlocked.Increment(ref _users);
+        return this;
+    }
+
+    /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
+    public override void Load()
+    {
+        if (_copy is not null || Connect is null) return;
+        (var store, _client) = Connect();
+        var copy = _copy = new(store, StoreRange.StartingWith(prefix));
+        try
+        {
+            Show(Task.Run(() => copy.LoadAsync(patience)).GetAwaiter().GetResult());
+        }
+        catch (QuorumException error) when (!isOptional)
+        {
+            Stop();
+            var advice = error.Error == QuorumError.Refused ? "" : " To start without them, pass optional: true.";
+            var message = $"Cannot read the settings under '{prefix}': {error.Message.TrimEnd('.')}.{advice}";
+            throw new QuorumException(error.Error, message, error) { Cause = error.Cause };
+        }
+        catch (QuorumException)
+        {
+            // The settings appear when the copy has read them.
+        }
+
+        _ = Task.Run(() => FollowAsync(copy));
+    }
+
+    public void StartLogging(ILogger log)
+    {
+        _log = log;
+        if (_copy?.Current.Problem is { } problem) Warn(problem);
+    }
+
+    /// <summary>When its sources change, a builder builds them again, and then disposes the earlier providers.</summary>
+    public void Dispose()
+    {
+        if (Interlocked.Decrement(ref _users) <= 0) Stop();
+    }
+
+    public void Stop()
+    {
+        _copy?.Dispose();
+        _client?.Dispose();
+        _copy = null;
+    }
+
+    public override string ToString() => $"ActorQuorum '{prefix}'";
+
+    private async Task FollowAsync(LocalCopy copy)
+    {
+        var hadProblem = copy.Current.Problem is not null;
+        await foreach (var state in copy.FollowAsync().ConfigureAwait(false))
+        {
+            if (copy != _copy) return;
+            if (state.Problem is { } problem && !hadProblem) Warn(problem);
+            if (state.IsCurrent && hadProblem) _log.LogInformation("The settings under {Prefix} are current again", prefix);
+            hadProblem = state.Problem is not null;
+            if (state.Revision > 0) Show(state);
+        }
+    }
+
+    private void Warn(Exception problem) =>
+        _log.LogWarning("The settings under {Prefix} stay as they are, because they cannot be read: {Reason}", prefix, problem.Message);
+
+    private void Show(LocalCopyState state)
+    {
+        if (state.Entries == _shown) return;
+        _shown = state.Entries;
+        var settings = new Dictionary<string, string?>(state.Entries.Count, StringComparer.OrdinalIgnoreCase);
+        foreach (var (key, entry) in state.Entries)
+        {
+            var name = new Bytes(key.Memory[_prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
+            if (name.Length > 0) settings[name] = entry.Value.ToString().TrimStart('\uFEFF');
+        }
+
+        Data = settings;
+        try
+        {
+            OnReload();
+        }
+        catch (AggregateException error)
+        {
+            // A value that does not fit its option must not stop the change that corrects it.
+            _log.LogError(error, "The program has not accepted revision {Revision} of the settings under {Prefix}", state.Revision, prefix);
+        }
+    }
+}
