@@ -29,6 +29,8 @@ $proofs = [ordered]@{
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
     native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
+    aot      = ('publish', 'samples/Shop', '-c', 'Release', '--use-current-runtime', '-p:Native=true', '-p:TrimmerSingleWarn=false',
+        '-o', "$runs/shop"), 'IL\d{4}'
     moves    = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'SeededMoveTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     copies   = ('test', 'tests/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Any_rows_return_unchanged',

@@ -1,0 +1,57 @@
+using ActorQuorum.AspNetCore.DataProtection;
+using ActorQuorum.GenericHost;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Shares the keys of ASP.NET Core's data protection between replicas.</summary>
+public static class QuorumDataProtectionBuilderExtensions
+{
+    /// <summary>Stores the key ring in the host's quorum, so that a cookie of one replica is valid on all.</summary>
+    /// <remarks>
+    /// Unless you call <c>SetApplicationName</c>, the name is that of the application, and not its folder. Whoever can read the keys can
+    /// forge cookies, so restrict their prefix, or add <c>ProtectKeysWithCertificate</c>.
+    /// </remarks>
+    /// <param name="builder">The builder from <c>AddDataProtection</c>.</param>
+    /// <param name="prefix">The prefix of the keys. The default is <c>data-protection/APPLICATION/</c>.</param>
+    /// <returns>The same builder.</returns>
+    public static IDataProtectionBuilder PersistKeysToQuorum(this IDataProtectionBuilder builder, string? prefix = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (prefix is not null) ArgumentException.ThrowIfNullOrEmpty(prefix);
+        var services = builder.Services;
+        HostedQuorum.AddTo(services);
+        services.AddOptions<DataProtectionOptions>().PostConfigure<IServiceProvider>(NameApplication);
+        services.AddSingleton(provider => new QuorumXmlRepository(
+            provider.GetRequiredService<HostedQuorum>().GetStore(nameof(PersistKeysToQuorum)), prefix ?? GetDefaultPrefix(provider)));
+        services.AddOptions<KeyManagementOptions>().Configure<QuorumXmlRepository>((options, keys) => options.XmlRepository = keys);
+
+        // A program's own manager stays, and keeps its own cache.
+        if (services.LastOrDefault(service => service.ServiceType == typeof(IKeyManager))?.ImplementationType == typeof(XmlKeyManager))
+        {
+            services.TryAddSingleton<XmlKeyManager>();
+            services.Replace(ServiceDescriptor.Singleton<IKeyManager>(
+                provider => new FollowingKeyManager(provider.GetRequiredService<XmlKeyManager>())));
+        }
+
+        services.AddHostedService<KeyRingFollower>();
+        return builder;
+    }
+
+    /// <summary>The default name is the program's folder, which can differ between replicas.</summary>
+    private static void NameApplication(DataProtectionOptions options, IServiceProvider services)
+    {
+        var isDefault = options.ApplicationDiscriminator == services.GetApplicationUniqueIdentifier();
+        if (isDefault && services.GetService<IHostEnvironment>() is { } host) options.ApplicationDiscriminator = host.ApplicationName;
+    }
+
+    private static string GetDefaultPrefix(IServiceProvider services)
+    {
+        var name = services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator;
+        return $"data-protection/{Uri.EscapeDataString(name ?? "")}/";
+    }
+}

@@ -1,0 +1,58 @@
+using System.Security.Cryptography;
+using System.Xml;
+using System.Xml.Linq;
+using ActorQuorum.Copies;
+using ActorQuorum.Stores;
+using Microsoft.AspNetCore.DataProtection.Repositories;
+
+namespace ActorQuorum.AspNetCore.DataProtection;
+
+/// <summary>Stores each element of a key ring as one key, which is named after the hash of its text.</summary>
+internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IXmlRepository, IDisposable
+{
+    private const int NameBytes = 16;
+
+    public LocalCopy Copy { get; } = new(store, StoreRange.StartingWith(prefix));
+
+    /// <summary>Reads the store, because data protection must see the key that it has just added. In an outage, it uses the copy.</summary>
+    public IReadOnlyCollection<XElement> GetAllElements()
+    {
+        IEnumerable<StoreEntry> entries;
+        try
+        {
+            entries = Wait(() => store.ReadAllAsync(StoreRange.StartingWith(prefix)).ToListAsync().AsTask());
+        }
+        catch (QuorumException error) when (error.Error != QuorumError.Refused && Copy.Current.Entries.Count > 0)
+        {
+            entries = Copy.Current.Entries.Values;
+        }
+
+        return [.. entries.Select(Parse)];
+    }
+
+    public void StoreElement(XElement element, string friendlyName)
+    {
+        ArgumentNullException.ThrowIfNull(element);
+        Bytes text = element.ToString(SaveOptions.DisableFormatting);
+        Wait(() => store.PutAsync(prefix + Convert.ToHexStringLower(SHA256.HashData(text.Span), 0, NameBytes), text));
+    }
+
+    public void Dispose() => Copy.Dispose();
+
+    /// <summary>The interface is synchronous. The thread pool avoids a deadlock on the caller's synchronization context.</summary>
+    private static T Wait<T>(Func<Task<T>> work) => Task.Run(work).GetAwaiter().GetResult();
+
+    /// <summary>A damaged element is not skipped, because it could revoke a key.</summary>
+    private static XElement Parse(StoreEntry entry)
+    {
+        try
+        {
+            using var reader = XmlReader.Create(new MemoryStream(entry.Value.ToArray()));
+            return XElement.Load(reader);
+        }
+        catch (XmlException error)
+        {
+            throw new InvalidDataException($"The key '{entry.Key}' is not an element of a key ring. Repair or delete it.", error);
+        }
+    }
+}

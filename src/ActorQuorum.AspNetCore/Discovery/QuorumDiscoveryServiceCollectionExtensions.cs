@@ -1,0 +1,58 @@
+using ActorQuorum.AspNetCore.Discovery;
+using ActorQuorum.GenericHost;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Http;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Lets the replicas of services find each other through the host's quorum.</summary>
+public static class QuorumDiscoveryServiceCollectionExtensions
+{
+    /// <summary>Makes the clients of <c>IHttpClientFactory</c> and gRPC send <c>http://NAME</c> to the live replicas in turn.</summary>
+    /// <remarks>A name without a replica goes to the other providers of .NET's service discovery: the configuration, and DNS.</remarks>
+    /// <param name="services">The service collection.</param>
+    /// <returns>The same service collection.</returns>
+    public static IServiceCollection AddQuorumDiscovery(this IServiceCollection services)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        if (services.Any(service => service.ServiceType == typeof(QuorumEndpointProviderFactory))) return services;
+        HostedQuorum.AddTo(services);
+        services.AddSingleton(provider => new QuorumEndpointProviderFactory(
+            provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumDiscovery)),
+            provider.GetRequiredService<IOptions<ServiceDiscoveryOptions>>(),
+            provider.GetRequiredService<ILogger<QuorumEndpointProviderFactory>>()));
+
+        // The providers are asked in this order, and the last one accepts every name.
+        services.Insert(0, ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(
+            provider => provider.GetRequiredService<QuorumEndpointProviderFactory>()));
+        services.AddSingleton<IHttpMessageHandlerBuilderFilter, ResolveLastFilter>();
+        return services.AddServiceDiscovery().ConfigureHttpClientDefaults(client => client.AddServiceDiscovery());
+    }
+
+    /// <summary>Registers this replica while it serves. It leaves before its server stops, and returns after a lost lease.</summary>
+    /// <param name="services">The service collection.</param>
+    /// <param name="name">The name of the service, such as <c>shop</c>, or of one of its endpoints, such as <c>_grpc.shop</c>.</param>
+    /// <param name="options">The settings, or null for the defaults.</param>
+    /// <returns>The same service collection.</returns>
+    /// <exception cref="ArgumentException">The name is invalid.</exception>
+    public static IServiceCollection AddQuorumRegistration(
+        this IServiceCollection services, string name, QuorumRegistrationOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(name);
+        if (!ServiceKeys.IsName(name))
+        {
+            throw new ArgumentException(
+                $"'{name}' cannot name a service. Use a letter and up to 62 more letters, digits, dashes or underscores.", nameof(name));
+        }
+
+        HostedQuorum.AddTo(services);
+        return services.AddSingleton<IHostedService>(provider => new ReplicaRegistration(
+            provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumRegistration)), name, options ?? new(),
+            provider.GetService<IServer>(), provider.GetRequiredService<ILogger<ReplicaRegistration>>()));
+    }
+}

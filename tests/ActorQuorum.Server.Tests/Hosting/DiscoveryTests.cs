@@ -1,0 +1,136 @@
+using System.Net;
+using ActorQuorum.AspNetCore.Discovery;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Server.Tests.Clients;
+using ActorQuorum.Stores;
+using Grpc.Net.Client;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace ActorQuorum.Server.Tests.Hosting;
+
+/// <summary>A name is only called while it has a replica, because it would otherwise go to DNS.</summary>
+public sealed class DiscoveryTests
+{
+    private static readonly StoreRange s_shops = StoreRange.StartingWith("services/shop/");
+    private static readonly QuorumRegistrationOptions s_lasting = new() { TimeToLive = TimeSpan.FromHours(1), LeaveDelay = TimeSpan.Zero };
+
+    [Fact]
+    public async Task A_replica_is_called_in_turn_and_still_serves_when_it_has_left()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var staying = await StartShopAsync(served.Connection, s_lasting);
+        await using var leaving = await StartShopAsync(served.Connection, s_lasting with { LeaveDelay = TimeSpan.FromHours(1) });
+        await WaitForAsync(staying, "http://shop", staying.Urls.Single(), leaving.Urls.Single());
+        using var http = staying.Get<IHttpClientFactory>().CreateClient();
+        new[] { await CallAsync(http, "http://shop"), await CallAsync(http, "http://shop") }
+            .ShouldBe([staying.Urls.Single(), leaving.Urls.Single()], ignoreOrder: true);
+        using var patience = new CancellationTokenSource();
+
+        var stopping = leaving.StopAsync(patience.Token);
+
+        await WaitForAsync(staying, "http://shop", staying.Urls.Single());
+        (await CallAsync(http, leaving.Urls.Single())).ShouldBe(leaving.Urls.Single());
+        await patience.CancelAsync();
+        await stopping.InTime();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_replica_returns_after_its_lease_or_its_key_is_lost(bool isEmbedded)
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var app = await StartShopAsync(isEmbedded ? Replica.Embedded : served.Connection, s_lasting);
+        var store = app.Get<QuorumStore>();
+
+        var first = await WaitForLeaseAsync(other: 0);
+        await store.Leases.RevokeAsync(first).InTime();
+        var second = await WaitForLeaseAsync(first);
+        await store.DeleteAsync(s_shops).InTime();
+        await WaitForLeaseAsync(second);
+
+        await WaitForAsync(app, "http://shop", app.Urls.Single());
+        await app.StopAsync().InTime();
+
+        async Task<long> WaitForLeaseAsync(long other)
+        {
+            var lease = 0L;
+            await Eventually.ShouldBeAsync(
+                async () => (lease = (await store.RangeAsync(s_shops)).Entries is [var own] ? own.Lease : other) != other,
+                "it is registered");
+            return lease;
+        }
+    }
+
+    [Fact]
+    public async Task A_scheme_and_an_endpoint_name_select_addresses_and_gRPC_uses_them()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("services/shop/1", "http://127.0.0.1:1/ https://127.0.0.1:2/ nonsense /path").InTime();
+        await served.Store.PutAsync("services/_grpc.shop/1", $"http://{served.Address}/").InTime();
+        await using var app = await StartShopAsync(served.Connection, s_lasting, name: "caller");
+
+        await WaitForAsync(app, "https+http://shop", "https://127.0.0.1:2");
+        await WaitForAsync(app, "http://_grpc.shop", $"http://{served.Address}");
+        using var channel = GrpcChannel.ForAddress(
+            "http://_grpc.shop", new() { HttpHandler = app.Get<IHttpMessageHandlerFactory>().CreateHandler() });
+        var status = await channel.CreateCallInvoker().AsyncUnaryCall(EtcdMethods.Status, null, default, new()).ResponseAsync.InTime();
+
+        status.Header.ClusterId.ShouldBe(served.Node.Status.ClusterId);
+    }
+
+    [Fact]
+    public async Task A_retry_goes_to_another_replica()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var crashed = $"http://{Loopback.FreeAddress()}";
+        await served.Store.PutAsync("services/shop/crashed", crashed).InTime();
+        await using var app = await Replica.StartAsync(served.Connection, builder => builder.Services
+            .AddQuorumRegistration("shop", s_lasting).AddQuorumDiscovery().AddHttpClient("retrying")
+            .UseSocketsHttpHandler((sockets, _) => sockets.UseProxy = false).AddHttpMessageHandler(() => new OneRetry()));
+        await WaitForAsync(app, "http://shop", crashed, app.Urls.Single());
+        using var http = app.Get<IHttpClientFactory>().CreateClient("retrying");
+
+        for (var i = 0; i < 3; i++) (await CallAsync(http, "http://shop")).ShouldBe(app.Urls.Single());
+    }
+
+    [Theory]
+    [InlineData("http://[::]:80", null, null)]
+    [InlineData("http://0.0.0.0:80", "shop-1.example", "http://shop-1.example/")]
+    [InlineData("https://[::1]:5001", null, "https://[::1]:5001/")]
+    public void A_replica_never_registers_a_wildcard(string listening, string? host, string? expected)
+    {
+        var address = OwnAddresses.Select(new() { Host = host }, [listening, "http://unix:/run/shop.sock"]).ShouldHaveSingleItem();
+
+        if (expected is not null) address.AbsoluteUri.ShouldBe(expected);
+        else IPAddress.Parse(address.DnsSafeHost).ShouldNotBeOneOf(IPAddress.Any, IPAddress.IPv6Any);
+    }
+
+    private static Task<WebApplication> StartShopAsync(string connection, QuorumRegistrationOptions options, string name = "shop") =>
+        Replica.StartAsync(connection, builder => builder.Services.AddQuorumRegistration(name, options).AddQuorumDiscovery()
+            .ConfigureHttpClientDefaults(http => http.UseSocketsHttpHandler((sockets, _) => sockets.UseProxy = false)));
+
+    private static Task<string> CallAsync(HttpClient http, string url) => http.GetStringAsync(new Uri(url)).InTime();
+
+    private static Task WaitForAsync(WebApplication app, string name, params string[] urls) => Eventually.ShouldBeAsync(
+        async () => (await app.Get<ServiceEndpointResolver>().GetEndpointsAsync(name, default)).Endpoints
+            .Select(endpoint => $"{endpoint.EndPoint}".TrimEnd('/')).Order().SequenceEqual(urls.Order()),
+        $"{name} has {string.Join(", ", urls)}");
+
+    private sealed class OneRetry : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            try
+            {
+                return await base.SendAsync(request, cancellationToken);
+            }
+            catch (HttpRequestException)
+            {
+                return await base.SendAsync(request, cancellationToken);
+            }
+        }
+    }
+}

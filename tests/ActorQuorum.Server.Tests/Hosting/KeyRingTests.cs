@@ -1,0 +1,81 @@
+using System.Security.Cryptography;
+using ActorQuorum.AspNetCore.DataProtection;
+using ActorQuorum.Server.Tests.Clients;
+using ActorQuorum.Stores;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.DataProtection.KeyManagement;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorQuorum.Server.Tests.Hosting;
+
+public sealed class KeyRingTests
+{
+    [Fact]
+    public async Task Replicas_in_different_folders_share_their_keys_and_a_revocation()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var first = await StartAsync(served.Connection, AppContext.BaseDirectory);
+        await using var second = await StartAsync(served.Connection, Path.GetTempPath());
+        var (own, other) = (first.Services.GetDataProtector("cookie"), second.Services.GetDataProtector("cookie"));
+        var cookie = own.Protect("alice");
+        other.Unprotect(cookie).ShouldBe("alice");
+
+        first.Get<IKeyManager>().RevokeAllKeys(DateTimeOffset.UtcNow);
+
+        await Eventually.ShouldBeAsync(
+            () => Record.Exception(() => other.Unprotect(cookie)) is CryptographicException, "the other replica refuses the cookie");
+        (await served.Store.RangeAsync(StoreRange.All)).Entries
+            .ShouldAllBe(entry => entry.Key.ToString().StartsWith("data-protection/ActorQuorum.Server.Tests/"));
+    }
+
+    [Fact]
+    public async Task A_replica_without_requests_reads_the_ring_after_each_change()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var quiet = await StartAsync(served.Connection, AppContext.BaseDirectory);
+        await using var other = await StartAsync(served.Connection, AppContext.BaseDirectory);
+        var manager = (FollowingKeyManager)quiet.Get<IKeyManager>();
+
+        for (var change = 0; change < 4; change++)
+        {
+            await Eventually.ShouldBeAsync(() => manager.IsRead, "the ring is read");
+            var cached = manager.GetCacheExpirationToken();
+            other.Get<IKeyManager>().CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(90));
+            await Eventually.ShouldBeAsync(() => cached.IsCancellationRequested, "the cache has expired");
+        }
+    }
+
+    [Fact]
+    public async Task The_ring_of_a_node_is_in_its_store()
+    {
+        await using var app = await StartAsync(Replica.Embedded, AppContext.BaseDirectory);
+
+        app.Services.GetDataProtector("cookie").Protect("alice");
+
+        (await app.Get<QuorumStore>().RangeAsync(StoreRange.All)).Entries[0].Value.ToString().ShouldStartWith("<key ");
+        await app.StopAsync().InTime();
+    }
+
+    [Fact]
+    public async Task An_outage_keeps_the_known_keys_and_a_damaged_one_is_named()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("ring/1", "<key/>").InTime();
+        using var repository = new QuorumXmlRepository(served.Connect(";RequestTimeout=1s").Store, "ring/");
+        await repository.Copy.LoadAsync(Eventually.Deadline).InTime();
+        await served.Store.PutAsync("other/1", "<key").InTime();
+        using var damaged = new QuorumXmlRepository(served.Store, "other/");
+
+        await served.StopServingAsync();
+
+        repository.GetAllElements().ShouldHaveSingleItem();
+        Should.Throw<InvalidDataException>(damaged.GetAllElements).Message.ShouldContain("'other/1'");
+    }
+
+    private static Task<WebApplication> StartAsync(string connection, string folder) => Replica.StartAsync(connection, builder =>
+    {
+        builder.Environment.ContentRootPath = folder;
+        builder.Services.AddDataProtection().PersistKeysToQuorum();
+    });
+}
