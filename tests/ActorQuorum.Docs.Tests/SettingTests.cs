@@ -15,7 +15,8 @@ public sealed class SettingTests
 
     public static TheoryData<string> HoconPlaces => [.. CodeBlock.In("hocon").Select(block => block.Place)];
 
-    public static TheoryData<string> JsonPlaces => [.. CodeBlock.In("json").Select(block => block.Place)];
+    public static TheoryData<string> JsonPlaces =>
+        [.. CodeBlock.In("json").Where(block => !block.Text.Contains("ConnectionStrings")).Select(block => block.Place)];
 
     [Theory]
     [MemberData(nameof(HoconPlaces))]

@@ -23,7 +23,8 @@ public abstract class PageRunTests(ITestOutputHelper output)
 
     private static string GetPart(string name) =>
         name.StartsWith("docs/operate/", StringComparison.Ordinal) ? nameof(Operate)
-        : name.StartsWith("docs/start/", StringComparison.Ordinal) || name == "README.md" ? nameof(Start) : nameof(Others);
+        : name.StartsWith("docs/start/", StringComparison.Ordinal) || name.StartsWith("README.md", StringComparison.Ordinal) ? nameof(Start)
+        : nameof(Others);
 
     private async Task RunAsync(string name)
     {

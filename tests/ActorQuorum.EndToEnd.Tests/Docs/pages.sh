@@ -22,7 +22,10 @@ when_settled() {
 }
 
 case $page in
-  README.md)
+  README.md#service)
+    one_node
+    HOME=$PWD start csharp-1 app 'is registered at' ;;
+  README.md#tour)
     stub sleep
     start 'aq cluster' cluster '→ Leader'
     for name in n1 n2 n3; do await cluster "$name serving clients"; done
@@ -92,7 +95,8 @@ case $page in
     start csharp-6 akka Leader ;;
   docs/dotnet/locks.md)
     one_node
-    start csharp-3 app 'a report of term' ;;
+    run csharp-2 True
+    start csharp-4 app 'a report of term' ;;
   docs/dotnet/persistence.md)
     replace 'dotnet run --project samples/Bank' "dotnet '$here/../../../samples/Bank/bin/${3##*/bin/}Bank.dll'"
     start Bank.dll bank 'n3 is starting'
@@ -103,10 +107,22 @@ case $page in
     transfer_answers 409 'rent-may?to=bob&amount=1'
     transfer_answers 422 'car?to=bob&amount=701'
     transfer_answers 400 'gift?to=bob&amount=-1' ;;
+  docs/dotnet/service.md)
+    one_node
+    HOME=$PWD start csharp-1 app 'writes the reports'
+    await app 'is registered at'
+    run 'aq put'
+    eventually sh -c 'curl 127.0.0.1:5000 | grep 20'
+    run /any '20 % off' ;;
+  docs/dotnet/service.md#aspire)
+    skip csharp-1 'an app host looks for a container engine, and AspireTests covers the resource' ;;
   docs/dotnet/store.md)
     one_node
     run csharp-1 hello
-    start csharp-3 watch 'jobs/1 = new' ;;
+    run csharp-3 True
+    run csharp-4 'jobs/1 = new'
+    run csharp-5 'tea costs 3'
+    start csharp-6 watch 'jobs/1 = new' ;;
   docs/operate/deploy.md)
     while ((next < ${#steps[@]})); do skip '' 'it would change this machine, and the tests in Deployment cover it'; done ;;
   docs/operate/members.md)

@@ -9,7 +9,7 @@ internal static class Snippet
     /// <summary>The implicit usings of a new console project.</summary>
     private const string ImplicitUsings = """
         global using System; global using System.IO; global using System.Linq; global using System.Collections.Generic;
-        global using System.Threading; global using System.Threading.Tasks;
+        global using System.Net.Http; global using System.Threading; global using System.Threading.Tasks;
         """;
 
     /// <summary>The additional implicit usings of a new web project.</summary>
