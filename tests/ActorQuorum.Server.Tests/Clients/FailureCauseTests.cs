@@ -33,7 +33,8 @@ public sealed class FailureCauseTests
         var others = StoreRange.StartingWith("other/");
 
         // The watch that is permitted shares the read of its first revision with one that is not.
-        var (denied, permitted) = (store.WatchAsync(others).FirstAsync().AsTask(), store.WatchAsync(StoreRange.Of("own/1")).FirstAsync());
+        var denied = store.WatchAsync(others).FirstAsync().AsTask();
+        var permitted = store.WatchAsync(StoreRange.Of("own/1")).FirstAsync().AsTask();
         (Task Call, string Action)[] calls =
         [
             (store.PutAsync("other/\n", ""), @"write 'other/\x0a'"),

@@ -3,7 +3,6 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Endpoints;
 using ActorQuorum.Stores;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 
 namespace ActorQuorum.Server.Tests.Clients;

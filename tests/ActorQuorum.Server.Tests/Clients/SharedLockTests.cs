@@ -9,7 +9,7 @@ public sealed class SharedLockTests
 {
     private static readonly QuorumLockOptions s_lasting = new() { TimeToLive = TimeSpan.FromHours(1) };
 
-    /// <summary>After each step, exactly those hold the lock whom a fair queue admits.</summary>
+    /// <summary>After each step, the holders are exactly those of a fair queue.</summary>
     [Theory]
     [InlineData(1, 0)]
     [InlineData(2, 0)]

@@ -2,7 +2,6 @@ using System.IO.Pipelines;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Endpoints;
 using Grpc.Core;
-using Microsoft.AspNetCore.Builder;
 
 namespace ActorQuorum.Server.Tests.Watches;
 
