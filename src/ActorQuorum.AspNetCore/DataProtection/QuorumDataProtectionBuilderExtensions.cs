@@ -13,7 +13,7 @@ public static class QuorumDataProtectionBuilderExtensions
 {
     /// <summary>Stores the key ring in the host's quorum, so that a cookie of one replica is valid on all.</summary>
     /// <remarks>
-    /// Unless you call <c>SetApplicationName</c>, the name is that of the application, and not its folder. Whoever can read the keys can
+    /// Unless you call <c>SetApplicationName</c>, the name is that of the application, and not its folder. A reader of the keys can
     /// forge cookies, so restrict their prefix, or add <c>ProtectKeysWithCertificate</c>.
     /// </remarks>
     /// <param name="builder">The builder from <c>AddDataProtection</c>.</param>

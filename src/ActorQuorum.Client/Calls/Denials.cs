@@ -15,7 +15,7 @@ internal static class Denials
     /// <summary>Returns other errors unchanged.</summary>
     /// <param name="error">The node's message.</param>
     /// <param name="user">The name of the login, or null for the user of a certificate.</param>
-    /// <param name="action">What was refused, such as <c>read 'a'</c>.</param>
+    /// <param name="action">The refused action, such as <c>read 'a'</c>.</param>
     public static string Explain(string error, string? user, string action) => error switch
     {
         EtcdErrors.Denied =>

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>What this package needs of a node in the same process. The package does not depend on the node.</summary>
+/// <summary>A node in the same process. This package uses it without depending on the node's package.</summary>
 internal interface IEmbeddedNode : IQuorumNode
 {
     IHealthCheck ReadyCheck { get; }

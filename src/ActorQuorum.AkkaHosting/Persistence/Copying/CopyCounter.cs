@@ -11,7 +11,7 @@ internal sealed class CopyCounter(ILoggingAdapter log, JournalCopyOptions option
 
     public JournalCopyProgress Counts { get; private set; } = new();
 
-    /// <summary>What is written stays, but all of it is verified again.</summary>
+    /// <summary>The written items stay, but all of them are verified again.</summary>
     public void BeginAgain() => Count(counts => new() { CopiedEvents = counts.CopiedEvents, CopiedSnapshots = counts.CopiedSnapshots });
 
     public void Count(Func<JournalCopyProgress, JournalCopyProgress> change, bool isLast = false)
