@@ -63,11 +63,7 @@ internal sealed class GrpcMiddleware(
         {
             var refusal = Status.DefaultSuccess;
             var isStarting = startup.IsStarting;
-            if (context.Request.Headers.GrpcTimeout is [{ } timeout] && !GrpcTimeout.TryParse(timeout, out _))
-            {
-                refusal = new(StatusCode.Internal, "malformed grpc-timeout: use up to eight digits and a unit, as in 500m");
-            }
-            else if (!isStarting && leader.ShouldReject(context.Request))
+            if (!isStarting && leader.ShouldReject(context.Request))
             {
                 refusal = ErrorTable.NoLeader;
             }

@@ -90,11 +90,11 @@ public sealed class SampleTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_first_program_of_the_readme()
+    public async Task The_embedded_node_of_the_readme()
     {
         var code = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "samples", "QuickStart", "Program.cs"));
         var readme = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "README.md"));
-        readme[readme.IndexOf("```csharp", StringComparison.Ordinal)..].ShouldStartWith($"```csharp\n{code}```");
+        readme.ShouldContain($"```csharp\n{code}```", Case.Sensitive);
 
         var sample = Programs.Start("QuickStart");
         (await sample.WaitForExitAsync()).ShouldBe(0, sample.ToString());

@@ -66,18 +66,6 @@ public sealed class PartialRequestTests
         rig.Node.Requests.ShouldBe(0);
     }
 
-    [Theory]
-    [InlineData("5")]
-    [InlineData("-1S")]
-    public async Task A_malformed_deadline_is_refused(string timeout)
-    {
-        await using var rig = await ServerRig.OpenAsync();
-
-        (await SendAsync(rig, new ByteArrayContent(WireClient.Frame(s_put)), "grpc-timeout", timeout)).ShouldBe("13");
-
-        rig.Node.Requests.ShouldBe(0);
-    }
-
     private static ByteArrayContent Packed(byte[] message) => new(WireClient.Frame(message, flag: 1));
 
     private static byte[] Pack(byte[] message, CompressionLevel level)

@@ -91,10 +91,14 @@ public sealed record JournalCopyProgress
     /// </summary>
     public long IncompleteIds { get; init; }
 
-    /// <summary>Shows its items in the text of the record.</summary>
+    /// <summary>Lets the record compare and show its items.</summary>
     private sealed class ItemList(IEnumerable<JournalItem> items) : ReadOnlyCollection<JournalItem>([.. items])
     {
         public static ItemList None { get; } = new([]);
+
+        public override bool Equals(object? other) => other is ItemList list && this.SequenceEqual(list);
+
+        public override int GetHashCode() => Count;
 
         public override string ToString() => $"[{string.Join(", ", this)}]";
     }
