@@ -52,10 +52,11 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
             : FeatureLevel.Unknown;
 
     /// <summary>Returns null unless the request has a form that is newer than its kind.</summary>
-    private static int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
+    private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WideMark) => FeatureLevel.WideTxns,
-        CommandKind.Append when AppendBatch.HasStrictFlag(request) => FeatureLevel.StrictAppends,
+        CommandKind.Append when SupportedLevel >= FeatureLevel.StrictAppends && AppendBatch.HasStrictFlag(request) =>
+            FeatureLevel.StrictAppends,
         _ => null,
     };
 

@@ -174,7 +174,8 @@ internal sealed partial class KeyValueStore
         _answerMemory = isAwaited ? _memory : null;
         _earlierLeaseChanges = _leaseChanges.Count;
         var envelope = WriteEnvelope.Open(command, out _);
-        if (!Command.TryDecode(command, out var kind, out var request, out var caller) || Commands.GetLevel(kind, request) > _level
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller)
+            || Commands.GetLevel(kind, AppendBatch.AtLevel(_level, kind, request)) > _level
             || (!envelope.IsEmpty && _level < FeatureLevel.WriteSessions))
         {
             return RefuseUnknown(index, command.Span);
@@ -217,6 +218,8 @@ internal sealed partial class KeyValueStore
 
     private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)
     {
+        request = AppendBatch.AtLevel(_level, kind, request);
+
         // The checks below read no values. So a write that has met a lost value on one member would pass them on all.
         if (_refusesWrite && IsWrite(kind)) return Refusal.ValueLost.At(_revision);
         if (!_auth.IsEnabled) return ExecutePermitted(index, kind, request);

@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine;
@@ -59,6 +60,19 @@ public sealed class AppendTests
         await _rig.WriteAsync("a", 1, 1);
 
         Epoch.GetMark((await _rig.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.Revisions);
+    }
+
+    [Fact]
+    public void A_follower_refuses_a_strict_append_exactly_as_its_leader_of_version_0_9_does()
+    {
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, FeatureLevel.Appends);
+        var request = AppendBatch.Begin(TestEvents.Keys, records: 1, capacity: 100, isStrict: true);
+        AppendBatch.Write(request, KeyName.Of("a"), knownHighest: 0, last: 1, [], "record"u8);
+
+        var result = store.Apply(2, Command.Encode(CommandKind.Append, request.Written.Span));
+
+        result.Error.ShouldBe(Refusal.MalformedMessage.Error);
     }
 
     [Theory]

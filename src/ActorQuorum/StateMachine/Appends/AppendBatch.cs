@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Appends;
 
@@ -81,6 +82,13 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             return false;
         }
     }
+
+    /// <summary>
+    /// Returns a request as a feature level sees it. A leader of version 0.9 puts a strict append into the log, and refuses it as malformed
+    /// when it applies it. Its newer followers must do exactly the same.
+    /// </summary>
+    public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
+        level < FeatureLevel.StrictAppends && kind == CommandKind.Append && HasStrictFlag(request.Span) ? default : request;
 
     public static void Write(
         PackedWriter request, KeyName id, long knownHighest, long last, IReadOnlyCollection<string> tags, ReadOnlySpan<byte> value)
