@@ -18,7 +18,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 {
     private static readonly TimeSpan WarningPeriod = TimeSpan.FromSeconds(10);
 
-    private static readonly TimeSpan LastSendTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MinLastSendTimeout = TimeSpan.FromMilliseconds(500);
 
     private readonly ReloadedFiles<TlsIdentity>? _identity;
     private readonly ILoggingAdapter _log;
@@ -78,7 +78,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         await _stopping.CancelAsync().ConfigureAwait(false);
         var open = _open.Keys;
         foreach (var association in open) association.CloseAfterSending();
-        await Task.WhenAll(open.Select(association => association.Closed)).WaitAsync(LastSendTimeout)
+        var flushTimeout = System.Settings.Config.GetTimeSpan("akka.remote.flush-wait-on-shutdown");
+        await Task.WhenAll(open.Select(association => association.Closed))
+            .WaitAsync(flushTimeout > MinLastSendTimeout ? flushTimeout : MinLastSendTimeout)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var association in open) association.Close(DisassociateInfo.Shutdown);
         return true;
