@@ -16,7 +16,8 @@ internal sealed class ProjectCompiler
     private static readonly ConcurrentDictionary<string, Lazy<ProjectCompiler>> Projects = new();
 
     /// <summary>The assemblies that can be mutated. Each references the ones before it.</summary>
-    private static readonly string[] Layers = ["ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum.Client", "ActorQuorum"];
+    private static readonly string[] Layers =
+        ["ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum.Client", "ActorQuorum.Hosting", "ActorQuorum"];
 
     private readonly string _project;
     private readonly string _name;
