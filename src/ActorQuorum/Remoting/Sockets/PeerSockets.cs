@@ -84,11 +84,24 @@ internal static class PeerSockets
     {
         // The operating system allows at most 127 keepalive probes.
         var seconds = (int)Math.Clamp(stallTimeout.TotalSeconds, 1, 100);
-        socket.NoDelay = true;
-        socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
-        socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, seconds);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.NoDelay, 1);
+        TrySet(socket, SocketOptionLevel.Socket, SocketOptionName.KeepAlive, 1);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, seconds);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
+        TrySet(socket, SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, seconds);
+    }
+
+    /// <summary>Sets an option that a connection can do without. Older versions of Windows, Wine and sandboxes refuse some.</summary>
+    public static void TrySet(Socket socket, SocketOptionLevel level, SocketOptionName option, int value)
+    {
+        try
+        {
+            socket.SetSocketOption(level, option, value);
+        }
+        catch (SocketException)
+        {
+            // If the socket itself is broken, its next use says so.
+        }
     }
 
     private static string Advice(HostAndPort address, SocketException e) => e.SocketErrorCode switch
