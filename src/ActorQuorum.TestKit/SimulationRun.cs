@@ -140,13 +140,15 @@ public sealed class SimulationRun
         Faults = nemesis.Faults;
         var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;
         var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
+        var isWindows = _options.Windows ?? (!_options.Faults.IsEmpty && WindowsDisks.AreChosen(_options.Seed));
+        var windows = isWindows ? new WindowsDisks(Cluster, _options.Seed) : null;
         Cluster.RunFor(_options.Duration);
         Programs.EndFaults();
         changes?.Stop();
         upgrade?.Finish();
         nemesis.Stop();
         (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.DamagedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
-        Settle();
+        Settle(windows);
         Programs.Thread.ThrowIfLeft();
         RequireLinearizable(cancellationToken);
         return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
@@ -224,10 +226,11 @@ public sealed class SimulationRun
     private bool HasFinalLevel() => Cluster.Leader is { } leader && Cluster.Members is var running
         && (running.Count < leader.Core.Membership.Members.Length || running.All(node => node.Level == FeatureLevel.Current));
 
-    private void Settle()
+    private void Settle(WindowsDisks? windows)
     {
         try
         {
+            windows?.Finish(SettleSeconds);
             Cluster.RunUntilLeader(SettleSeconds);
             foreach (var client in _clients) client.IsStopped = true;
             foreach (var holder in _leaseClients) holder.IsStopped = true;

@@ -16,13 +16,13 @@ internal sealed class FileSharing
     public Handle Open(string path, bool canWrite)
     {
         if (_handles.Count >= MaxHandles) throw new OutOfDescriptorsException($"{path} cannot be opened: {MaxHandles} files are open.");
-        if (canWrite && _handles.Exists(handle => handle.CanWrite && handle.Path == path))
+        if (canWrite && _handles.Exists(handle => handle.CanWrite && handle.Has(path)))
             throw new SharingViolationException($"{path} is already open for writing.");
         _handles.Add(new(path, canWrite));
         return _handles[^1];
     }
 
-    public bool IsOpen(string path) => _handles.Exists(handle => handle.Path == path);
+    public bool IsOpen(string path) => _handles.Exists(handle => handle.Has(path));
 
     public void Close(Handle handle) => _handles.Remove(handle);
 
@@ -31,12 +31,12 @@ internal sealed class FileSharing
     public void Rename(string from, string to)
     {
         RequireUnused(to, "replaced");
-        foreach (var handle in _handles.Where(handle => handle.Path == from)) handle.Path = to;
+        foreach (var handle in _handles.Where(handle => handle.Has(from))) handle.Path = to;
     }
 
     public void RequireUnused(string path, string change)
     {
-        if (_handles.Exists(handle => handle.Path == path))
+        if (_handles.Exists(handle => handle.Has(path)))
             throw new SharingViolationException($"{path} cannot be {change}, because a file with that name is still open.");
     }
 
@@ -45,6 +45,8 @@ internal sealed class FileSharing
         public string Path { get; set; } = path;
 
         public bool CanWrite => canWrite;
+
+        public bool Has(string name) => DiskPaths.Comparer.Equals(Path, name);
     }
 }
 

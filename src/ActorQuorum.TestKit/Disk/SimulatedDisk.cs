@@ -12,12 +12,12 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public long CapacityBytes { get; set; } = capacityBytes;
 
     private readonly DiskRandom _random = new(seed);
-    private readonly SortedSet<string> _directories = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _directories = new(DiskPaths.Comparer);
     private readonly List<NameChange> _unsyncedNames = [];
-    private readonly HashSet<string> _locks = [];
+    private readonly HashSet<string> _locks = new(DiskPaths.Comparer);
     private readonly FileSharing _sharing = new();
-    private SortedDictionary<string, DiskContent> _names = new(StringComparer.Ordinal);
-    private SortedDictionary<string, DiskContent> _durableNames = new(StringComparer.Ordinal);
+    private SortedDictionary<string, DiskContent> _names = new(DiskPaths.Comparer);
+    private SortedDictionary<string, DiskContent> _durableNames = new(DiskPaths.Comparer);
     private DescriptorAccount _descriptors = DescriptorAccount.Unlimited;
     private bool _hasLinks;
     private int _boots;
@@ -32,6 +32,17 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     /// <summary>Called with the path of a file when a write to it finds the disk full.</summary>
     public Action<string>? Overflowed { get; set; }
+
+    /// <summary>
+    /// If set, the disk has the rules of Windows. Other programs hold files, and flushing a directory does nothing. Changes of names reach
+    /// the disk in their order, when a rename is written through or a new file is flushed.
+    /// </summary>
+    public OtherPrograms? Windows { get; set; }
+
+    /// <summary>False is a control for tests: renames on Windows are then as lazy as <see cref="File.Move(string, string)"/>.</summary>
+    public bool WritesRenamesThrough { get; init; } = true;
+
+    public string[] Paths => [.. _names.Keys];
 
     public DescriptorAccount Descriptors => _descriptors;
 
@@ -67,10 +78,10 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     }
 
     public IReadOnlyList<(string Path, int Length)> FilesUnder(string directory) =>
-        [.. _names.Where(name => Path.GetDirectoryName(name.Key) == directory).Select(name => (name.Key, name.Value.Length))];
+        [.. _names.Where(name => DiskPaths.IsIn(name.Key, directory)).Select(name => (name.Key, name.Value.Length))];
 
     public bool HasUnflushedBytes(string directory) =>
-        _names.Any(name => name.Value.HasUnflushedBytes && Path.GetDirectoryName(name.Key) == directory);
+        _names.Any(name => name.Value.HasUnflushedBytes && DiskPaths.IsIn(name.Key, directory));
 
     public bool IsOpen(string path) => _sharing.IsOpen(path);
 
@@ -82,6 +93,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         _boots++;
         _locks.Clear();
         _sharing.Clear();
+        Windows?.OnCrash(mode);
         CancelFaults();
         if (mode == CrashMode.ProcessOnly)
         {
@@ -96,10 +108,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             CrashMode.KeepAll => _unsyncedNames.Count,
             _ => _random.UpTo(_unsyncedNames.Count),
         };
-        foreach (NameChange change in _unsyncedNames.Take(survivingCount))
-            change.Apply(_durableNames);
+        FlushNames(survivingCount);
         _unsyncedNames.Clear();
-        _names = new SortedDictionary<string, DiskContent>(_durableNames, StringComparer.Ordinal);
+        _names = new SortedDictionary<string, DiskContent>(_durableNames, DiskPaths.Comparer);
         foreach (DiskContent content in _names.Values)
             content.Crash(mode, _random);
     }
@@ -120,7 +131,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         return disk;
     }
 
-    public IReadOnlyDictionary<string, byte[]> Image() => _names.ToDictionary(name => name.Key, name => name.Value.Live.ToArray());
+    public IReadOnlyDictionary<string, byte[]> Image() =>
+        _names.ToDictionary(name => name.Key, name => name.Value.Live.ToArray(), DiskPaths.Comparer);
 
     public void CreateDirectory(string directory)
     {
@@ -130,11 +142,11 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     }
 
     public IReadOnlyList<string> ListDirectories(string directory) =>
-        [.. _directories.Where(path => Path.GetDirectoryName(path) == directory)
+        [.. _directories.Where(path => DiskPaths.IsIn(path, directory))
             .Select(path => Path.GetFileName(path)!).Order(StringComparer.Ordinal)];
 
     public IReadOnlyList<string> List(string directory) => _directories.Contains(directory)
-        ? [.. _names.Keys.Where(path => Path.GetDirectoryName(path) == directory).Select(path => Path.GetFileName(path)!)]
+        ? [.. _names.Keys.Where(path => DiskPaths.IsIn(path, directory)).Select(path => Path.GetFileName(path)!)]
         : throw new DirectoryNotFoundException($"There is no directory {directory}.");
 
     public IFile Open(string path, bool create)
@@ -151,6 +163,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             Change(new NameChange(null, path, content));
         }
 
+        if (Windows is { } programs) HeldFiles.Wait(path, () => programs.AllowsWriter(path), Pause);
         return new OpenFile(this, path, content, canWrite: true);
     }
 
@@ -158,15 +171,21 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         ? new OpenFile(this, path, content, canWrite: false)
         : throw new FileNotFoundException($"There is no file {path}.", path);
 
-    public void Rename(string from, string to)
+    public void Rename(string from, string to) => HeldFiles.Wait(to, () => TryRename(from, to), Pause);
+
+    public bool TryRename(string from, string to)
     {
         if (Path.GetDirectoryName(from) != Path.GetDirectoryName(to))
             throw new IOException($"{from} and {to} are not in the same directory.");
         Step($"rename {from} to {to}");
         if (!_names.TryGetValue(from, out DiskContent? content))
             throw new FileNotFoundException($"There is no file {from}.", from);
+        if (Windows?.AllowsRename(from, to) == false) return false;
         _sharing.Rename(from, to);
         Change(new NameChange(from, to, content));
+        Windows?.OnReplaced(to);
+        if (Windows is not null && WritesRenamesThrough) FlushNames(_unsyncedNames.Count);
+        return true;
     }
 
     public bool TryLink(string existing, string added)
@@ -178,17 +197,28 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void Delete(string path)
     {
-        Step("delete " + path);
-        if (_names.ContainsKey(path))
-            Change(new NameChange(path, null, null));
+        Windows?.OnDeleteWaits(path);
+        HeldFiles.Wait(path, () => TryDelete(path), Pause);
     }
+
+    public bool TryDelete(string path)
+    {
+        Step("delete " + path);
+        if (!_names.ContainsKey(path)) Windows?.OnReplaced(path);
+        else if (Windows?.AllowsDelete(path) == false) return false;
+        else Change(new NameChange(path, null, null));
+        return true;
+    }
+
+    public void Pause(TimeSpan time) => Windows?.Wait(time);
 
     public void FlushDirectory(string directory)
     {
         Step("flush the directory " + directory);
-        foreach (NameChange change in _unsyncedNames.Where(change => change.Directory == directory))
+        if (Windows is not null) return;
+        foreach (NameChange change in _unsyncedNames.Where(change => change.IsIn(directory)))
             change.Apply(_durableNames);
-        _unsyncedNames.RemoveAll(change => change.Directory == directory);
+        _unsyncedNames.RemoveAll(change => change.IsIn(directory));
     }
 
     public long GetFreeBytes(string directory) => CapacityBytes - UsedBytes;
@@ -199,6 +229,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     {
         change.Apply(_names);
         _unsyncedNames.Add(change);
+    }
+
+    private void FlushNames(int count)
+    {
+        foreach (NameChange change in _unsyncedNames.Take(count))
+            change.Apply(_durableNames);
+        _unsyncedNames.RemoveRange(0, count);
     }
 
     private void Step(string operation)
@@ -213,7 +250,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     /// <summary>A creation (only To), a rename (both) or a deletion (only From).</summary>
     private sealed record NameChange(string? From, string? To, DiskContent? Content)
     {
-        public string? Directory => Path.GetDirectoryName(From ?? To);
+        public bool IsIn(string directory) => DiskPaths.IsIn((From ?? To)!, directory);
 
         public void Apply(SortedDictionary<string, DiskContent> names)
         {
@@ -299,10 +336,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             }
 
             content.Flush();
+            if (disk.Windows is not null)
+                disk.FlushNames(disk._unsyncedNames.FindLastIndex(change => change.From is null && change.Content == content) + 1);
         }
 
         public void Dispose()
         {
+            if (canWrite && !_isClosed && _boot == disk._boots && FindChange() is null) disk.Windows?.Written?.Invoke(path);
             disk._sharing.Close(_handle);
             _isClosed = true;
         }

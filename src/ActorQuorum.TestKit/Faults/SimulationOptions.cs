@@ -50,6 +50,9 @@ public sealed record SimulationOptions
     /// <summary>Whether the keys of a run with value files and snapshots move to files too. Null chooses this for half of them.</summary>
     internal bool? IndexFiles { get; init; }
 
+    /// <summary>Whether the disks have the rules of Windows. By default, a quarter of the seeds with faults have them.</summary>
+    internal bool? Windows { get; init; }
+
     /// <summary>Returns a node's election priority, given its name. Null gives all nodes the default.</summary>
     internal Func<string, int>? Priorities { get; init; }
 

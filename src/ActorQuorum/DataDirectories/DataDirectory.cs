@@ -21,6 +21,9 @@ internal sealed class DataDirectory : IDisposable
 
     public IdentityFile Identity { get; }
 
+    /// <summary>The files of earlier eras that could not be deleted yet.</summary>
+    public Leftovers? Leftovers { get; private set; }
+
     /// <summary>
     /// A nonzero number that identifies the directory's content. It changes only when the content is replaced, as by a reset.
     /// </summary>
@@ -153,7 +156,7 @@ internal sealed class DataDirectory : IDisposable
 
     public void Dispose() => _lock.Dispose();
 
-    private void DeleteOtherEras(IFileSystem files) => EraDirectories.DeleteOthers(files, Root, Identity.Era);
+    private void DeleteOtherEras(IFileSystem files) => Leftovers = EraDirectories.DeleteOthers(files, Root, Identity.Era);
 
     private static IdentityFile ReadIdentityAndCheckFormats(IFileSystem files, string path)
     {

@@ -45,6 +45,14 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         return rewritten;
     }
 
+    /// <summary>Deletes the segments and the earlier eras' files that other programs held. Returns those that they still hold.</summary>
+    public List<string> DeleteLeftovers()
+    {
+        var held = directory.Leftovers?.Retry() ?? [];
+        if (log.DeleteSegments([]) is { } segment) held.Add(segment);
+        return held;
+    }
+
     /// <summary>
     /// Returns the error with which the node stops. If lost files have caused the failure, it says so, and leaves a <see cref="LossNote"/>.
     /// Any thread can call this.

@@ -34,7 +34,7 @@ internal static class DirectoryLock
     private static void WriteHolder(IFileSystem files, string path)
     {
         string holder = Path.Combine(path, HolderName);
-        files.Delete(holder);
+        if (!files.TryDelete(holder)) return;
         using IFile file = files.Open(holder, create: true);
         string number = Environment.ProcessId.ToString(CultureInfo.InvariantCulture);
         file.Append(Encoding.ASCII.GetBytes(number.PadRight(HolderBytes - 1) + '\n'));

@@ -75,32 +75,39 @@ internal static class EraDirectories
     }
 
     /// <summary>
-    /// Deletes the previous era's files, and any files of the next era left by an interrupted switch. The directories are not removed.
+    /// Deletes the earlier eras' files, and any files of the next era left by an interrupted switch. The directories are not removed.
+    /// Returns the earlier eras' files that another program holds.
     /// </summary>
-    public static void DeleteOthers(IFileSystem files, string root, int era)
+    public static Leftovers DeleteOthers(IFileSystem files, string root, int era)
     {
-        if (era > 0) Delete(files, root, era - 1);
-        Delete(files, root, era + 1);
+        var leftovers = new Leftovers(files);
+        foreach (var path in Enumerable.Range(0, era).SelectMany(earlier => ListFiles(files, root, earlier))) leftovers.Delete(path);
+
+        // The next switch uses these names, so it deletes what stays.
+        foreach (var path in ListFiles(files, root, era + 1)) files.TryDelete(path);
+        return leftovers;
     }
 
     public static void Delete(IFileSystem files, string root, int era)
     {
-        DeleteFiles(files, GetLogPath(root, era));
-        DeleteFiles(files, GetSnapshotPath(root, era));
-        DeleteFiles(files, GetValuePath(root, era));
+        foreach (var path in ListFiles(files, root, era)) files.Delete(path);
     }
 
-    /// <summary>Deletes a node's files in a directory. An operator may keep others there, such as a backup in <c>snapshots</c>.</summary>
     public static void DeleteFiles(IFileSystem files, string directory)
     {
-        foreach (var name in files.ListIfExists(directory))
-        {
-            var isOwn = SegmentHeader.ParseFileName(name) is not null || SnapshotFiles.ParseIndex(name) is not null
-                || ValueFiles.ParseNumber(name) is not null
-                || Path.GetExtension(name) is SegmentFile.TempSuffix or SnapshotFiles.PartSuffix;
-            if (isOwn) files.Delete(Path.Combine(directory, name));
-        }
+        foreach (var path in ListFiles(files, directory)) files.Delete(path);
     }
+
+    private static IEnumerable<string> ListFiles(IFileSystem files, string root, int era) =>
+        new[] { GetLogPath(root, era), GetSnapshotPath(root, era), GetValuePath(root, era) }.SelectMany(path => ListFiles(files, path));
+
+    /// <summary>Lists a node's files in a directory. An operator may keep others there, such as a backup in <c>snapshots</c>.</summary>
+    private static IEnumerable<string> ListFiles(IFileSystem files, string directory) =>
+        files.ListIfExists(directory).Where(IsOwn).Select(name => Path.Combine(directory, name));
+
+    private static bool IsOwn(string name) =>
+        SegmentHeader.ParseFileName(name) is not null || SnapshotFiles.ParseIndex(name) is not null
+        || ValueFiles.ParseNumber(name) is not null || Path.GetExtension(name) is SegmentFile.TempSuffix or SnapshotFiles.PartSuffix;
 
     private static bool HasLog(IFileSystem files, string root, string name)
     {

@@ -61,13 +61,6 @@ public sealed class ConnectionLimitTests
     public void The_connection_limit_leaves_file_descriptors_for_the_node(int configured, int files, int connections) =>
         ConnectionLimit.Find(configured, new(files, () => 200), NullLogger.Instance).ShouldBe(connections);
 
-    [Theory]
-    [InlineData("Max open files            1024                 524288               files     ", 1024)]
-    [InlineData("Max open files            unlimited            unlimited            files     ", null)]
-    [InlineData("Max file locks            unlimited            unlimited            locks     ", null)]
-    public void The_limit_of_open_files_is_read_from_the_system(string line, int? files) =>
-        DescriptorAccount.ReadLimit(["Limit  Soft Limit  Hard Limit  Units", line]).ShouldBe(files);
-
     [Fact]
     public async Task At_the_limit_a_connection_is_accepted_only_after_another_closes()
     {

@@ -1,5 +1,6 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Disk;
 
@@ -10,7 +11,7 @@ internal sealed class NoUnexpectedStop : ClusterInvariant
 {
     public void Check(SimulatedNode node)
     {
-        if (node.Failure is SharingViolationException or ValueUnavailableException
+        if (node.Failure is SharingViolationException or FileHeldException or ValueUnavailableException
             or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
         {
             Require(false, $"{node.Name} stopped itself: {node.Failure}");

@@ -73,7 +73,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
         _restore?.Release();
         _keys?.Release();
         _values?.Abandon();
-        disk.Snapshots.Files.Delete(_path);
+        disk.Snapshots.Leftovers.Delete(_path);
     }
 
     void IStateRestore.Read(ISnapshotSource source) => throw new NotSupportedException();
@@ -118,7 +118,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 
     private void Write(Func<ISnapshotSink, Action, SnapshotReferences?> writeState)
     {
-        using var writer = new SnapshotWriter(disk.Snapshots.Files.Open(_path, create: true), Head);
+        using var writer = new SnapshotWriter(disk.Snapshots.OpenPart(_path), Head);
         writer.RequireRoom = RequireRoom;
         var flushedBytes = 0L;
         _references = writeState(writer, () =>

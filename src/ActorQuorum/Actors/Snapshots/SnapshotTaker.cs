@@ -26,7 +26,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     /// <summary>Raised with the new snapshot.</summary>
     public event Action<SnapshotFile>? Placed;
 
-    /// <summary>Raised with the reason if the disk has no room for the snapshot, or if one of its values is damaged.</summary>
+    /// <summary>Raised with the reason if the disk has no room, a value is damaged, or another program holds the file.</summary>
     public event Action<string>? Abandoned;
 
     public BlockedUpkeep Blocked { get; } = new(context, node);
@@ -56,7 +56,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             () => OnPieceWritten(draft));
     }
 
-    /// <summary>Runs work on the disk thread. If the disk is full or a value is damaged, only the snapshot fails.</summary>
+    /// <summary>On the disk thread. If the disk is full, a value is damaged or a file is held, only the snapshot fails.</summary>
     private void RunGuarded(SnapshotDraft draft, Action work)
     {
         if (draft.Failure is not null) return;
@@ -69,9 +69,9 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
             draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Head.Index));
             draft.LacksRoom = true;
         }
-        catch (ValueUnavailableException damage)
+        catch (Exception e) when (e is ValueUnavailableException or FileHeldException)
         {
-            draft.Failure = damage.Message.TrimEnd('.');
+            draft.Failure = e.Message.TrimEnd('.');
         }
     }
 
@@ -141,9 +141,13 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
         disk.Run(
-            () => draft.Placed = disk.Snapshots.Commit(
-                draft.Head, disk.Snapshots.GetTempPath(draft.Head.Metadata.Index), sizeBytes, draft.References?.References),
-            () => OnPlaced(draft, sizeBytes));
+            () => RunGuarded(draft, () => draft.Placed = disk.Snapshots.Commit(
+                draft.Head, disk.Snapshots.GetTempPath(draft.Head.Index), sizeBytes, draft.References?.References, HeldFiles.ShortWait)),
+            () =>
+            {
+                if (draft.Failure is { } why) AbandonDraft(draft, why);
+                else OnPlaced(draft, sizeBytes);
+            });
     }
 
     private void OnPlaced(SnapshotDraft draft, long sizeBytes)
@@ -171,7 +175,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         _draft = null;
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
-        disk.Run(() => disk.Snapshots.Files.Delete(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index)));
+        disk.Run(() => disk.Snapshots.Leftovers.Delete(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index)));
         if (context.Now >= _nextWarning)
         {
             _nextWarning = context.Now + s_warningPause;

@@ -18,6 +18,9 @@ internal sealed class FileWatch
     /// <summary>One check opens at most this many value files. The next one continues with the others.</summary>
     private const int ValueFilesPerCheck = 64;
 
+    /// <summary>After this many checks in a row with a file that cannot be deleted, the node warns.</summary>
+    private const int HeldChecksPerWarning = 60;
+
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     /// <summary>How long the node continues without a snapshot, if it fails to write a new one.</summary>
@@ -32,6 +35,7 @@ internal sealed class FileWatch
     private readonly Dictionary<string, string> _reported = [];
     private (SnapshotFile File, FileFingerprints Prints)? _snapshot;
     private (FileLostException Loss, TimeSpan At)? _lostSnapshot;
+    private int _heldChecks;
     private int _nextValueFile;
     private bool _isBusy;
     private bool _isReplaying;
@@ -61,9 +65,21 @@ internal sealed class FileWatch
     {
         foreach (var path in _guard.Check())
             _node.StorageLogger.LogWarning("{Node} has written {Path} again, because it was deleted or changed.", _node.Name, path);
+        DeleteLeftovers();
         CheckSnapshot();
         if (!_isReplaying && _node.Store.Values is { } values) CheckValueFiles(values);
         _node.Storage.Checks.Save(_context.Time.GetUtcNow());
+    }
+
+    private void DeleteLeftovers()
+    {
+        List<string> held =
+            [.. _guard.DeleteLeftovers(), .. _disk.Snapshots.DeleteLeftovers(), .. _node.Store.Values?.Files.Leftovers.Retry() ?? []];
+        _heldChecks = held.Count == 0 ? 0 : _heldChecks + 1;
+        if (_heldChecks == 0 || _heldChecks % HeldChecksPerWarning != 0) return;
+        _node.StorageLogger.LogWarning(
+            "{Node} cannot free space, because another program keeps {Path} open, or it is read-only. Close that program.",
+            _node.Name, held[0]);
     }
 
     private void CheckSnapshot()

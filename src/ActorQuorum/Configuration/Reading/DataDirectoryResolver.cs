@@ -22,9 +22,12 @@ internal static class DataDirectoryResolver
         if (segments.Contains(name)) return configured;
         var own = nameInFile is not null && segments[^1] == nameInFile
             ? configured[..^nameInFile.Length] + name
-            : configured.TrimEnd('/', '\\') + "/" + name;
+            : configured.TrimEnd('/', '\\') + GetSeparator(configured) + name;
         return BelongsTo(configured, name) && !File.Exists(Path.Combine(own, IdentityName)) ? configured : own;
     }
+
+    /// <summary>In Windows' extended paths, a slash is no separator.</summary>
+    private static char GetSeparator(string path) => path.StartsWith(@"\\?\", StringComparison.Ordinal) ? '\\' : '/';
 
     /// <summary>The node validates the identity file when it opens the directory.</summary>
     private static bool BelongsTo(string directory, string name)

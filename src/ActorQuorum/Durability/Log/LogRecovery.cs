@@ -71,8 +71,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         {
             if (name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal))
             {
-                files.Delete(Path.Combine(directory, name));
-                _notes.Add($"Deleted {Path.Combine(directory, name)}, an incomplete file left by a crash.");
+                if (files.TryDelete(Path.Combine(directory, name)))
+                    _notes.Add($"Deleted {Path.Combine(directory, name)}, an incomplete file left by a crash.");
             }
             else if (SegmentHeader.ParseFileName(name) is { } number)
             {

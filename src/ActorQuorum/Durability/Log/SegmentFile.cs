@@ -34,12 +34,15 @@ internal static class SegmentFile
         return files.Open(path, create: false);
     }
 
-    /// <summary>Deletes unneeded segments durably, the oldest first, so that a crash leaves no gap in the log.</summary>
-    public static void Delete(IFileSystem files, string directory, IEnumerable<string> paths)
+    /// <summary>
+    /// Deletes unneeded segments durably, the oldest first, so that a crash leaves no gap in the log. If another program holds one, that
+    /// segment and the later ones stay in the queue.
+    /// </summary>
+    public static void Delete(IFileSystem files, string directory, Queue<string> paths)
     {
-        foreach (string path in paths)
+        while (paths.TryPeek(out string? path) && files.TryDelete(path))
         {
-            files.Delete(path);
+            paths.Dequeue();
             files.FlushDirectory(directory);
         }
     }

@@ -15,6 +15,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private readonly WriteAheadLogOptions _options;
     private readonly RecordBuffer _buffer = new();
     private readonly LogSegments _segments;
+    private readonly Queue<string> _undeleted = new();
     private readonly LogReader _reader;
 
     /// <summary>The end of each group's log, including the batch that is being validated.</summary>
@@ -133,7 +134,18 @@ internal sealed partial class WriteAheadLog : ILogStore
         if (_isClosed || _failure is not null || _syncedBytes != _file.Length || _buffer.Count > 0)
             return null;
         IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encodedTails);
-        return unneeded.Count == 0 ? null : () => SegmentFile.Delete(_files, _directory, unneeded);
+        return unneeded.Count == 0 ? null : () => DeleteSegments(unneeded);
+    }
+
+    /// <summary>
+    /// Deletes more segments, after those that could not be deleted earlier. Returns the one that another program still holds, or null.
+    /// Only the thread that runs the trim jobs may call this.
+    /// </summary>
+    public string? DeleteSegments(IEnumerable<string> unneeded)
+    {
+        foreach (string path in unneeded) _undeleted.Enqueue(path);
+        SegmentFile.Delete(_files, _directory, _undeleted);
+        return _undeleted.FirstOrDefault();
     }
 
     public void Close()

@@ -21,6 +21,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// <summary>The snapshots that this process has read or written, and not deleted yet.</summary>
     private readonly Dictionary<string, SnapshotFile> _known = [];
     private volatile SnapshotFile? _newest;
+    private volatile string? _heldOlder;
 
     public SnapshotFile? Newest => _newest;
 
@@ -28,6 +29,9 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public SnapshotDamagedException? SkippedDamage { get; private set; }
 
     public IFileSystem Files { get; } = files;
+
+    /// <summary>Deletes temporary files and the parts of transfers.</summary>
+    public Leftovers Leftovers { get; } = new(files);
 
     public string Directory { get; } = directory;
 
@@ -66,10 +70,18 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
 
     public string GetTempPath(long index) => GetPath(index) + SegmentFile.TempSuffix;
 
+    /// <exception cref="FileHeldException">Another program holds the file of an earlier attempt.</exception>
     public SnapshotWriter Begin(SnapshotHeader header)
     {
-        Files.Delete(GetTempPath(header.Metadata.Index));
-        return new SnapshotWriter(Files.Open(GetTempPath(header.Metadata.Index), create: true), header);
+        string path = GetTempPath(header.Metadata.Index);
+        return Leftovers.Delete(path) ? new SnapshotWriter(Files.Open(path, create: true), header) : throw new FileHeldException(path);
+    }
+
+    /// <summary>Opens a part of a transfer for appending. If its name belongs to a discarded file, this waits until that is gone.</summary>
+    public IFile OpenPart(string path)
+    {
+        if (Leftovers.Contains(path)) HeldFiles.Wait(path, () => Leftovers.Delete(path), Files.Pause);
+        return Files.Open(path, create: true);
     }
 
     /// <summary>Deletes the newest snapshot unless it is being read. An in-memory node needs a snapshot only while sending it.</summary>
@@ -94,7 +106,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         foreach (string name in Files.List(Directory))
         {
             if (name.EndsWith(PartSuffix, StringComparison.Ordinal) && except?.Contains(Path.Combine(Directory, name)) != true)
-                Files.Delete(Path.Combine(Directory, name));
+                Leftovers.Delete(Path.Combine(Directory, name));
         }
     }
 
@@ -103,12 +115,16 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// deletes the temporary file instead. One with the same index is replaced if nobody reads it and values may have moved.
     /// Returns the newest snapshot.
     /// </summary>
-    public SnapshotFile Commit(SnapshotHeader header, string tempPath, long sizeBytes, SnapshotReferences? references = null)
+    /// <exception cref="FileHeldException">Another program holds one of the files for longer than <paramref name="maxWait"/>.</exception>
+    public SnapshotFile Commit(
+        SnapshotHeader header, string tempPath, long sizeBytes, SnapshotReferences? references = null, TimeSpan? maxWait = null)
     {
         var snapshot = new SnapshotFile(GetPath(header.Index), header, sizeBytes) { References = references };
-        if (RenameUnlessObsolete(snapshot, tempPath) is { } newest)
+        SnapshotFile? newest = null;
+        HeldFiles.Wait(snapshot.Path, () => TryRenameUnlessObsolete(snapshot, tempPath, out newest), Files.Pause, maxWait);
+        if (newest is not null)
         {
-            Files.Delete(tempPath);
+            Leftovers.Delete(tempPath);
             return newest;
         }
 
@@ -139,18 +155,31 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// </summary>
     public void Discard(SnapshotFile snapshot) => Interlocked.CompareExchange(ref _newest, null, snapshot);
 
-    /// <summary>Deletes all snapshots except the newest and those being read.</summary>
+    /// <summary>Deletes the files that other programs held earlier, and returns those that they still hold.</summary>
+    public List<string> DeleteLeftovers()
+    {
+        if (_heldOlder is not null) DeleteOlder();
+        return _heldOlder is { } older ? [older, .. Leftovers.Retry()] : Leftovers.Retry();
+    }
+
+    /// <summary>Deletes all snapshots except the newest and those being read, by this node or by another program.</summary>
     public void DeleteOlder()
     {
         bool isChanged = false;
         lock (_gate)
         {
+            _heldOlder = null;
             foreach (string name in _newest is null ? [] : Files.List(Directory))
             {
                 string path = Path.Combine(Directory, name);
                 if (ParseIndex(name) is null || path == _newest!.Path || _readers.ContainsKey(path))
                     continue;
-                Files.Delete(path);
+                if (!Files.TryDelete(path))
+                {
+                    _heldOlder ??= path;
+                    continue;
+                }
+
                 _known.Remove(path);
                 isChanged = true;
             }
@@ -196,17 +225,19 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             ? index
             : null;
 
-    /// <summary>Returns the snapshot that makes this one obsolete, or null if it was renamed.</summary>
-    private SnapshotFile? RenameUnlessObsolete(SnapshotFile snapshot, string tempPath)
+    /// <summary>Returns false if a file is held. Otherwise the snapshot is renamed, or <paramref name="newer"/> outdates it.</summary>
+    private bool TryRenameUnlessObsolete(SnapshotFile snapshot, string tempPath, out SnapshotFile? newer)
     {
         lock (_gate)
         {
-            if (_newest is { } newest && newest.Header.Index >= snapshot.Header.Index
-                && (newest.Path != snapshot.Path || (snapshot.References ?? newest.References) is null || IsBeingRead(newest)))
-                return newest;
-            Files.Rename(tempPath, snapshot.Path);
+            newer = _newest;
+            if (newer is not null && newer.Header.Index >= snapshot.Header.Index
+                && (newer.Path != snapshot.Path || (snapshot.References ?? newer.References) is null || IsBeingRead(newer)))
+                return true;
+            newer = null;
+            if (!Files.TryRename(tempPath, snapshot.Path)) return false;
             _known[snapshot.Path] = snapshot;
-            return null;
+            return true;
         }
     }
 
@@ -220,9 +251,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             {
                 found.Add(path);
             }
-            else if (name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal))
+            else if (name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal) && Leftovers.Delete(path))
             {
-                Files.Delete(path);
                 notes.Add($"Deleted {path}, an incomplete file left by a crash.");
             }
         }

@@ -21,6 +21,7 @@ internal sealed class TransferFile : IFile
     {
         (_snapshots, _transfer, _partBytes) = (snapshots, transfer, partBytes);
         var existing = Files.List(snapshots.Directory).Select(name => Path.Combine(snapshots.Directory, name)).ToHashSet();
+        existing.RemoveWhere(snapshots.Leftovers.Contains);
         for (var path = GetPath(0); existing.Remove(path); path = GetPath(Length))
         {
             using var part = Files.OpenRead(path);
@@ -29,7 +30,7 @@ internal sealed class TransferFile : IFile
 
         snapshots.DeleteParts(except: _parts.Select(part => part.Path).ToHashSet());
         if (_parts.Count == 0) _parts.Add((GetPath(0), 0, 0));
-        _writing = Files.Open(_parts[^1].Path, create: true);
+        _writing = _snapshots.OpenPart(_parts[^1].Path);
     }
 
     public long Length { get; private set; }
@@ -43,7 +44,7 @@ internal sealed class TransferFile : IFile
             _writing.Flush();
             _writing.Dispose();
             _parts.Add((GetPath(Length), Length, Length));
-            _writing = Files.Open(_parts[^1].Path, create: true);
+            _writing = _snapshots.OpenPart(_parts[^1].Path);
         }
 
         _writing.Append(bytes);
@@ -101,7 +102,7 @@ internal sealed class TransferFile : IFile
         for (; _parts is [var (path, _, end), ..] && end <= offset; _parts.RemoveAt(0))
         {
             if (_reading?.Path == path) Dispose();
-            Files.Delete(path);
+            _snapshots.Leftovers.Delete(path);
         }
     }
 }

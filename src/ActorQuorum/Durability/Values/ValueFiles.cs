@@ -26,7 +26,7 @@ internal sealed class ValueFiles : IDisposable
 
     public ValueFiles(IFileSystem files, string directory)
     {
-        (_fileSystem, _directory) = (files, directory);
+        (_fileSystem, _directory, Leftovers) = (files, directory, new(files));
         _lastNumber = files.ListIfExists(directory).Max(ParseNumber) ?? 0;
         _open = new(number => files.OpenRead(GetPath(number)), files.Descriptors.MaxValueFiles);
         files.Descriptors.Reserve(_reservedDescriptors = files.Descriptors.MaxValueFiles + DescriptorAccount.StorageFiles);
@@ -41,6 +41,8 @@ internal sealed class ValueFiles : IDisposable
     public IEnumerable<ValueFile> All => List(isIndex: false);
 
     public IEnumerable<ValueFile> Indexes => List(isIndex: true);
+
+    public Leftovers Leftovers { get; }
 
     public HealedValues Healed { get; } = new();
 
@@ -144,7 +146,7 @@ internal sealed class ValueFiles : IDisposable
         _files.TryRemove(file.Number, out _);
         Close(file);
         Healed.Forget(file.Number);
-        if (!file.IsMissing) _fileSystem.Delete(GetPath(file.Number, file.IsIndex));
+        if (!file.IsMissing) Leftovers.Delete(GetPath(file.Number, file.IsIndex));
     }
 
     /// <summary>Deletes a file whose values are still in use, to make room for a snapshot that replaces them.</summary>
@@ -153,7 +155,7 @@ internal sealed class ValueFiles : IDisposable
         Discarding?.Invoke(file.Number);
         (file.IsMissing, file.SizeBytes) = (true, 0);
         Close(file);
-        _fileSystem.Delete(GetPath(file.Number));
+        Leftovers.Delete(GetPath(file.Number));
     }
 
     /// <summary>Deletes the files that the snapshot does not refer to. Replaying the log writes their values again.</summary>
@@ -161,7 +163,7 @@ internal sealed class ValueFiles : IDisposable
     {
         foreach (var name in _fileSystem.ListIfExists(_directory))
             if (ParseNumber(name) is { } number && !_files.ContainsKey(number))
-                _fileSystem.Delete(Path.Combine(_directory, name));
+                Leftovers.Delete(Path.Combine(_directory, name));
     }
 
     public void Dispose()
@@ -183,6 +185,7 @@ internal sealed class ValueFiles : IDisposable
     private ValueFile Open(int number, bool isIndex)
     {
         if (_files.TryGetValue(number, out var file)) return file;
+        Leftovers.Forget(GetPath(number, isIndex));
         using var handle = TryOpen(GetPath(number, isIndex));
         if (number > _lastNumber) _lastNumber = number;
         return _files[number] = new(number)

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
@@ -20,9 +18,6 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
     /// <summary>The runtime loads assemblies when they are first needed, and keeps two descriptors for each.</summary>
     private const int RuntimeFiles = 48;
 
-    private const string ProcessLimits = "/proc/self/limits";
-    private const string OpenFiles = "Max open files";
-
     private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(1);
 
     private int _connections;
@@ -32,10 +27,9 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
 
     public static DescriptorAccount Unlimited { get; } = new(int.MaxValue, static () => 0);
 
-    /// <summary>The account of this process. Only Linux reports a limit, and Windows has none.</summary>
-    public static DescriptorAccount Process { get; } = File.Exists(ProcessLimits) && ReadLimit(File.ReadLines(ProcessLimits)) is { } found
-        ? new(found, () => CountProcessFiles(found), TimeProvider.System)
-        : Unlimited;
+    /// <summary>The account of this process.</summary>
+    public static DescriptorAccount Process { get; } =
+        DescriptorLimit.Read() is { } found ? new(found, () => DescriptorLimit.CountOpen(found), TimeProvider.System) : Unlimited;
 
     public int Limit => limit;
 
@@ -54,14 +48,6 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
     public int RoomForClients => RoomForPeers - MinPeers;
 
     public int RoomForPeers => limit - Used - Volatile.Read(ref _reserved) - RuntimeFiles - Math.Min(MaxPeerHandshakes, 64);
-
-    /// <summary>Reads the soft limit from the lines of <c>/proc/self/limits</c>. Null if there is none.</summary>
-    public static int? ReadLimit(IEnumerable<string> limits)
-    {
-        var line = limits.FirstOrDefault(line => line.StartsWith(OpenFiles, StringComparison.Ordinal)) ?? "";
-        var soft = line[Math.Min(OpenFiles.Length, line.Length)..].Split(' ', StringSplitOptions.RemoveEmptyEntries).FirstOrDefault();
-        return int.TryParse(soft, NumberStyles.None, CultureInfo.InvariantCulture, out var maxOpenFiles) ? maxOpenFiles : null;
-    }
 
     /// <summary>Keeps descriptors free of connections. A negative count returns them.</summary>
     public void Reserve(int count) => Interlocked.Add(ref _reserved, count);
@@ -91,22 +77,5 @@ internal sealed class DescriptorAccount(int limit, Func<int> countOpen, TimeProv
     {
         if (time is null) Count();
         else ThreadPool.UnsafeQueueUserWorkItem(static account => account.Count(), this, preferLocal: false);
-    }
-
-    private static int CountProcessFiles(int limit)
-    {
-        try
-        {
-            return Directory.EnumerateFileSystemEntries("/proc/self/fd").Count();
-        }
-        catch (UnauthorizedAccessException)
-        {
-            return 0;
-        }
-        catch (IOException)
-        {
-            // Counting needs a descriptor too.
-            return limit;
-        }
     }
 }

@@ -13,11 +13,12 @@ internal static partial class FreeSpace
 
     public static long Measure(string directory)
     {
+        if (OperatingSystem.IsWindows()) return WindowsFiles.MeasureFreeSpace(directory);
         var path = Path.GetFullPath(directory);
         if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && TryGetStatus(path, out var status)) return status.AvailableBytes;
 
         // After a failure on Linux, this call fails too, with the exception that .NET uses for the error.
-        return new DriveInfo(OperatingSystem.IsWindows() ? Path.GetPathRoot(path)! : path).AvailableFreeSpace;
+        return new DriveInfo(path).AvailableFreeSpace;
     }
 
     private static bool TryGetStatus(string path, out Status status)

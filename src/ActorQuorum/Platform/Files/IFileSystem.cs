@@ -1,6 +1,7 @@
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>The file operations that the log and snapshots need. The simulator's implementation injects disk faults.</summary>
+/// <remarks>If another program holds a file, calls wait as <see cref="HeldFiles"/> says. Those that begin with "Try" never wait.</remarks>
 internal interface IFileSystem
 {
     /// <summary>The account that open files count toward.</summary>
@@ -31,6 +32,13 @@ internal interface IFileSystem
     /// </summary>
     void Rename(string from, string to);
 
+    /// <summary>Like <see cref="Rename"/>, but returns false if another program holds one of the files.</summary>
+    bool TryRename(string from, string to)
+    {
+        Rename(from, to);
+        return true;
+    }
+
     /// <summary>
     /// Gives a file a second name, which can be in another directory. Durable only after <see cref="FlushDirectory"/>. Returns false if the
     /// file system has no hard links.
@@ -39,6 +47,16 @@ internal interface IFileSystem
 
     /// <summary>Deletes a file if it exists. Durable only after <see cref="FlushDirectory"/>.</summary>
     void Delete(string path);
+
+    /// <summary>Like <see cref="Delete"/>, but returns false if another program holds the file.</summary>
+    bool TryDelete(string path)
+    {
+        Delete(path);
+        return true;
+    }
+
+    /// <summary>Gives other programs time to release a file.</summary>
+    void Pause(TimeSpan time) => Thread.Sleep(time);
 
     /// <summary>Makes the creations, renames and deletions in <paramref name="directory"/> durable.</summary>
     void FlushDirectory(string directory);

@@ -79,7 +79,7 @@ internal sealed class LocalFile : IFile
 
     public void Trim()
     {
-        if (_isPreallocated) RandomAccess.SetLength(_handle, Length);
+        if (_isPreallocated) HeldFiles.Wait(_path, () => WindowsFiles.TryUse(() => RandomAccess.SetLength(_handle, Length)), Thread.Sleep);
         _isPreallocated = false;
     }
 

@@ -2,22 +2,9 @@ namespace ActorQuorum.Platform.Files;
 
 internal sealed class LocalFileSystem : IFileSystem
 {
-    private const int SharingViolation = unchecked((int)0x80070020);
-
     public DescriptorAccount Descriptors => DescriptorAccount.Process;
 
-    public void CreateDirectory(string directory)
-    {
-        var missing = new Stack<string>();
-        for (string? path = Path.GetFullPath(directory); path is not null && !Directory.Exists(path); path = Path.GetDirectoryName(path))
-            missing.Push(path);
-        foreach (string path in missing)
-        {
-            PrivateFiles.CreateDirectory(path);
-            if (Path.GetDirectoryName(path) is { } parent)
-                PlatformCalls.FlushDirectory(parent);
-        }
-    }
+    public void CreateDirectory(string directory) => WholeFile.CreateDirectory(directory, isPrivate: true);
 
     public IReadOnlyList<string> ListDirectories(string directory) =>
         [.. Directory.EnumerateDirectories(directory).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
@@ -31,15 +18,36 @@ internal sealed class LocalFileSystem : IFileSystem
         return names;
     }
 
-    public IFile Open(string path, bool create) => new LocalFile(path, create);
+    public IFile Open(string path, bool create) => OpenWhenFree(path, () => new(path, create));
 
-    public IFile OpenRead(string path) => LocalFile.OpenRead(path);
+    public IFile OpenRead(string path) => OpenWhenFree(path, () => LocalFile.OpenRead(path));
 
-    public void Rename(string from, string to) => File.Move(from, to, overwrite: true);
+    public void Rename(string from, string to) => HeldFiles.Wait(to, () => TryRename(from, to), Thread.Sleep);
+
+    public bool TryRename(string from, string to)
+    {
+        if (OperatingSystem.IsWindows()) return WindowsFiles.TryMove(from, to, replaces: true);
+        File.Move(from, to, overwrite: true);
+        return true;
+    }
 
     public bool TryLink(string existing, string added) => PlatformCalls.TryLink(existing, added);
 
-    public void Delete(string path) => File.Delete(path);
+    public void Delete(string path) => HeldFiles.Wait(path, () => TryDelete(path), Thread.Sleep);
+
+    public bool TryDelete(string path)
+    {
+        try
+        {
+            File.Delete(path);
+            return true;
+        }
+        catch (Exception e) when (OperatingSystem.IsWindows() && (WindowsFiles.IsShared(e) || e is UnauthorizedAccessException))
+        {
+            // Windows denies access to a file that is mapped, or that is deleted but still open.
+            return false;
+        }
+    }
 
     public void FlushDirectory(string directory) => PlatformCalls.FlushDirectory(directory);
 
@@ -52,7 +60,7 @@ internal sealed class LocalFileSystem : IFileSystem
         {
             file = PrivateFiles.Open(path, FileMode.OpenOrCreate, FileShare.None);
         }
-        catch (IOException refusal) when (refusal.HResult == SharingViolation || PlatformCalls.IsHeldElsewhere(refusal.HResult))
+        catch (IOException refusal) when (WindowsFiles.IsShared(refusal) || PlatformCalls.IsHeldElsewhere(refusal.HResult))
         {
             return null;
         }
@@ -71,6 +79,13 @@ internal sealed class LocalFileSystem : IFileSystem
 
         file.Dispose();
         return null;
+    }
+
+    private static LocalFile OpenWhenFree(string path, Func<LocalFile> open)
+    {
+        LocalFile? file = null;
+        HeldFiles.Wait(path, () => WindowsFiles.TryUse(() => file = open()), Thread.Sleep);
+        return file!;
     }
 
     private sealed class HeldLock(FileStream file, string path) : INamedFile, IDisposable

@@ -30,11 +30,15 @@ internal static partial class PlatformCalls
             ThrowIfFailed(OperatingSystem.IsLinux() ? Call(FDataSync, file) : FlushAll(file), path);
     }
 
-    /// <summary>Makes a directory's entries durable. This is unnecessary on Windows, because NTFS journals them.</summary>
+    /// <summary>Makes a directory's entries durable.</summary>
     public static void FlushDirectory(string directory)
     {
         if (OperatingSystem.IsWindows())
+        {
+            WindowsFiles.FlushDirectory(directory);
             return;
+        }
+
         // .NET cannot open a handle to a directory. The flags value 0 is O_RDONLY on every Unix.
         using SafeFileHandle handle = Open(directory, 0);
         if (handle.IsInvalid)
@@ -67,7 +71,7 @@ internal static partial class PlatformCalls
 
     /// <summary>Creates a hard link. Returns false if that fails for any reason.</summary>
     public static bool TryLink(string existing, string added) =>
-        OperatingSystem.IsWindows() ? CreateHardLink(added, existing, 0) != 0 : Link(existing, added) == 0;
+        OperatingSystem.IsWindows() ? WindowsFiles.TryLink(existing, added) : Link(existing, added) == 0;
 
     /// <summary>Fills a buffer from Linux's page cache. Returns false if that is not possible.</summary>
     public static unsafe bool TryReadCached(SafeFileHandle file, long offset, Span<byte> into)
@@ -132,9 +136,6 @@ internal static partial class PlatformCalls
 
     [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Link(string existing, string added);
-
-    [LibraryImport("kernel32", EntryPoint = "CreateHardLinkW", StringMarshalling = StringMarshalling.Utf16)]
-    private static partial int CreateHardLink(string added, string existing, nint securityAttributes);
 
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     private static partial int Lock(SafeFileHandle file, int operation);

@@ -1,0 +1,18 @@
+namespace ActorQuorum.TestKit.Disk;
+
+/// <summary>Compares paths in the same order on every system. Windows spells one path with either separator.</summary>
+internal static class DiskPaths
+{
+    public static StringComparer Comparer { get; } = OperatingSystem.IsWindows() ? new AnySeparator() : StringComparer.Ordinal;
+
+    public static bool IsIn(string path, string? directory) => Comparer.Equals(Path.GetDirectoryName(path), directory);
+
+    private sealed class AnySeparator : StringComparer
+    {
+        public override int Compare(string? x, string? y) => string.CompareOrdinal(x?.Replace('\\', '/'), y?.Replace('\\', '/'));
+
+        public override bool Equals(string? x, string? y) => Compare(x, y) == 0;
+
+        public override int GetHashCode(string obj) => Ordinal.GetHashCode(obj.Replace('\\', '/'));
+    }
+}

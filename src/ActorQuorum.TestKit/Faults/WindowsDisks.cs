@@ -1,0 +1,72 @@
+using ActorQuorum.Core;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>
+/// Gives all disks the rules of Windows, and lets other programs hold their files. A running node must never wait to delete a file that it
+/// no longer needs, and must delete it once it is free.
+/// </summary>
+internal sealed class WindowsDisks
+{
+    private const int SeedsPerWindows = 4;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_maxScan = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan s_maxBackup = TimeSpan.FromSeconds(20);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly SplitMix64 _random;
+    private bool _isStopped;
+
+    public WindowsDisks(SimulatedCluster cluster, ulong seed)
+    {
+        (_cluster, _random) = (cluster, new(seed ^ 0x4E1D_F11E));
+        Continue();
+    }
+
+    public static bool AreChosen(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).Below(SeedsPerWindows) == 0;
+
+    /// <summary>Closes all files, and waits until the nodes have deleted those that they could not delete before.</summary>
+    /// <exception cref="TimeoutException">A file stays.</exception>
+    public void Finish(double seconds)
+    {
+        _isStopped = true;
+        foreach (var node in _cluster.Nodes) node.Disk.Windows?.ReleaseAll();
+        _cluster.RunUntil(
+            () => !_cluster.Members.SelectMany(node => node.Disk.Windows?.Undeleted ?? []).Any(Path.HasExtension),
+            "every file that another program held is deleted", seconds);
+    }
+
+    private void Continue()
+    {
+        if (_isStopped) return;
+        foreach (var node in _cluster.Nodes)
+        {
+            // Faults replace disks.
+            var programs = node.Disk.Windows ??= CreatePrograms(node);
+            programs.Pass(s_period);
+            if (_random.Below(4) != 0 || node.Disk.Paths is not [_, ..] paths) continue;
+            var path = paths[(int)_random.Below(paths.Length)];
+            programs.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.Below(2) == 0);
+        }
+
+        _cluster.Simulation.After(s_period, Continue);
+    }
+
+    private OtherPrograms CreatePrograms(SimulatedNode node)
+    {
+        var programs = new OtherPrograms();
+        programs.Written = path =>
+        {
+            if (!_isStopped && _random.Below(4) == 0) programs.Hold(path, _random.Between(TimeSpan.Zero, s_maxScan), allowsWriters: false);
+        };
+        programs.DeleteWaits = (path, time) =>
+        {
+            if (node.IsRunning && time > s_maxScan && Path.GetExtension(path) is ".wal" or ".snap" or ".val" or ".idx")
+                throw new GuaranteeViolationException("HeldFilesDelayNothing", $"{node.Name} waits {time} to delete {path}");
+        };
+        return programs;
+    }
+}

@@ -1,0 +1,38 @@
+using System.Runtime.InteropServices;
+
+namespace ActorQuorum.Platform.Files;
+
+/// <summary>Asks Linux and macOS about the file descriptors of this process. Windows has no limit.</summary>
+internal static partial class DescriptorLimit
+{
+    /// <summary>Returns the soft limit, or null if there is none.</summary>
+    public static int? Read()
+    {
+        if (!OperatingSystem.IsLinux() && !OperatingSystem.IsMacOS()) return null;
+
+        // RLIMIT_NOFILE. The two limits have 32 or 64 bits each, and the soft one comes first.
+        var resource = OperatingSystem.IsLinux() ? 7 : 8;
+        Span<nuint> limits = stackalloc nuint[4];
+        return GetLimit(resource, limits) == 0 && limits[0] < int.MaxValue ? (int)limits[0] : null;
+    }
+
+    /// <summary>Counts the open descriptors. Returns <paramref name="limit"/> if there is none left for that.</summary>
+    public static int CountOpen(int limit)
+    {
+        try
+        {
+            return Directory.EnumerateFileSystemEntries(OperatingSystem.IsLinux() ? "/proc/self/fd" : "/dev/fd").Count();
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or DirectoryNotFoundException)
+        {
+            return 0;
+        }
+        catch (IOException)
+        {
+            return limit;
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "getrlimit")]
+    private static partial int GetLimit(int resource, Span<nuint> limits);
+}
