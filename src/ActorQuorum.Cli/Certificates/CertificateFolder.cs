@@ -1,6 +1,5 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using System.Text;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Tls;
@@ -33,7 +32,8 @@ internal sealed class CertificateFolder : IDisposable
     {
         Paths = new(Path.GetFullPath(path));
         (_from, _until) = (now - s_clockSkew, now + lifetime);
-        PrivateFiles.CreateDirectory(Paths.Folder);
+        WholeFile.CreateDirectory(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Paths.Folder)) ?? Paths.Folder, isPrivate: false);
+        WholeFile.CreateDirectory(Paths.Folder, isPrivate: true);
         if (File.Exists(Paths.Authority))
         {
             _authority = new(
@@ -86,9 +86,5 @@ internal sealed class CertificateFolder : IDisposable
         _created.Add(name);
     }
 
-    private static void Write(string path, string text)
-    {
-        using var file = PrivateFiles.Open(path, FileMode.Create, FileShare.None);
-        file.Write(Encoding.ASCII.GetBytes(text + "\n"));
-    }
+    private static void Write(string path, string text) => WholeFile.Write(path, text + "\n", isPrivate: true);
 }

@@ -100,6 +100,7 @@ internal sealed class ChildNode
         start.RedirectStandardInput = true;
         start.RedirectStandardOutput = true;
         start.RedirectStandardError = true;
+        if (OperatingSystem.IsWindows()) start.StandardOutputEncoding = start.StandardErrorEncoding = RedirectedText.Utf8;
         start.UseShellExecute = false;
         return start;
     }

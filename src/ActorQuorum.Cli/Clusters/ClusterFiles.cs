@@ -2,6 +2,7 @@ using System.Text;
 using ActorQuorum.Cli.Certificates;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Clusters;
 
@@ -73,14 +74,12 @@ internal sealed class ClusterFiles
     {
         try
         {
-            Directory.CreateDirectory(_directory);
+            WholeFile.CreateDirectory(_directory, isPrivate: false);
             foreach (var member in members)
-                File.WriteAllText(GetConfigPath(member.Name), NodeConfig(member.Name));
+                WholeFile.Write(GetConfigPath(member.Name), NodeConfig(member.Name), isPrivate: false);
 
-            // Move cluster.conf into place last, so that its presence implies that all other files exist.
-            var temporaryPath = SharedConfig + ".new";
-            File.WriteAllText(temporaryPath, MembersConfig(members) + (tls ? CreateCertificates(members) : ""));
-            File.Move(temporaryPath, SharedConfig);
+            // Write cluster.conf last, so that its presence implies that all other files exist.
+            WholeFile.Write(SharedConfig, MembersConfig(members) + (tls ? CreateCertificates(members) : ""), isPrivate: false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
@@ -49,10 +50,26 @@ internal static class GuardedProcess
 
     private static async Task<int> RunDirectlyAsync(string[] command, RenewedLease lease, Func<ProcessStartInfo, Process> start)
     {
-        using var process = start(new(command[0], command[1..]));
+        var job = OperatingSystem.IsWindows() ? new WindowsJob() : null;
+        using var process = start(CreateStartInfo(command));
         await using var terminateAtRisk = lease.AtRisk.Register(() => SignalForwarder.Send(process, ProcessEntry.Terminate));
         await using var killOnLoss = lease.Lost.Register(() => process.Kill(entireProcessTree: true));
         await process.WaitForExitAsync();
+
+        // What the command has left behind must end before the lock is released.
+        if (job is not null) await job.KillOthersAsync();
         return process.ExitCode;
+    }
+
+    private static ProcessStartInfo CreateStartInfo(string[] command)
+    {
+        try
+        {
+            return WindowsCommand.CreateStartInfo(command[0], command[1..]);
+        }
+        catch (Win32Exception e)
+        {
+            throw new CommandFailedException(ExitCode.Usage, $"cannot run {command[0]}: {e.Message}.", e);
+        }
     }
 }

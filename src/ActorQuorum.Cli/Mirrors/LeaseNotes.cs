@@ -84,7 +84,8 @@ internal sealed class LeaseNotes : IDisposable
 
         _unwritten.WriteTo(_file);
         _unwritten.SetLength(0);
-        _file.Flush(flushToDisk: true);
+        _file.Flush();
+        PlatformCalls.FlushData(_file.SafeFileHandle, _path);
         if (_file.Length / RecordBytes > (2L * _byKey.Count) + MinRewrittenRecords) Rewrite();
     }
 
@@ -115,16 +116,12 @@ internal sealed class LeaseNotes : IDisposable
 
     private void Rewrite()
     {
-        var part = $"{_path}.part";
-        using (var output = Open(part, FileMode.Create))
-        {
-            foreach (var (hash, note) in _byKey) Write(output, hash, note.Lease);
-            output.Flush(flushToDisk: true);
-        }
-
+        using var next = new WholeFile(_path, isPrivate: false);
+        var output = new BufferedStream(next.Stream);
+        foreach (var (hash, note) in _byKey) Write(output, hash, note.Lease);
+        output.Flush();
         _file?.Dispose();
-        File.Move(part, _path, overwrite: true);
-        PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(_path))!);
+        next.Commit(replaces: true);
         _file = Open(_path, FileMode.Open);
         _file.Position = _file.Length;
         _unwritten.SetLength(0);

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Mirrors;
@@ -78,7 +79,7 @@ internal sealed class MirrorState : IDisposable
     {
         IsSourceReplaced = true;
         Save(Revision, IsComplete);
-        _file.Flush(flushToDisk: true);
+        Flush();
     }
 
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
@@ -90,7 +91,9 @@ internal sealed class MirrorState : IDisposable
         _file.Position = 0;
         _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
         _file.SetLength(LineBytes);
-        if (!isComplete) _file.Flush(flushToDisk: true);
+
+        // Progress alone need not be durable, because the mirror copies again what came after an older revision.
+        if (!isComplete || !IsComplete) Flush();
         Revision = revision;
         IsComplete = isComplete;
         EndedAt = endedAt;
@@ -104,6 +107,13 @@ internal sealed class MirrorState : IDisposable
     }
 
     private static ulong ReadHex(string word) => ulong.Parse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+
+    /// <summary>The file is also the mirror's lock, so it is changed in place, not replaced.</summary>
+    private void Flush()
+    {
+        PlatformCalls.FlushData(_file.SafeFileHandle, Path);
+        WholeFile.FlushName(Path);
+    }
 
     private bool TryRead(string[] words)
     {

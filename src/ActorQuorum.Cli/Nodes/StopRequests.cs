@@ -16,12 +16,13 @@ internal enum StopRequest
     HandOver,
 }
 
-/// <summary>Waits for requests to stop: signals, and <c>q</c> on standard input.</summary>
+/// <summary>Waits for requests to stop: signals, the service manager of Windows, and <c>q</c> on standard input.</summary>
 internal sealed class StopRequests : IDisposable
 {
     private readonly TaskCompletionSource<StopRequest> _requested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _requestedAgain = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly PosixSignalRegistration[] _signals;
+    private readonly CancellationTokenRegistration _serviceStop;
     private readonly bool _belongsToCluster;
     private readonly bool _readsKeyPresses;
 
@@ -40,6 +41,7 @@ internal sealed class StopRequests : IDisposable
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal),
             PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnSignal),
         ];
+        _serviceStop = WindowsService.Stopping.Register(Request);
         if (belongsToCluster || !Terminal.IsBackgroundJob())
             new Thread(_readsKeyPresses ? ListenForKeys : Listen) { IsBackground = true, Name = "stdin" }.Start();
     }
@@ -51,6 +53,7 @@ internal sealed class StopRequests : IDisposable
 
     public void Dispose()
     {
+        _serviceStop.Dispose();
         foreach (var signal in _signals)
             signal.Dispose();
     }

@@ -43,31 +43,17 @@ internal static class SnapshotDownload
 
     private static async Task<SnapshotSummary> SaveAsync(Endpoint endpoint, string path, CancellationToken cancellationToken)
     {
-        var part = path + ".part";
-        try
+        using var file = new WholeFile(path);
+        var left = ulong.MaxValue;
+        await endpoint.StreamAsync((node, options) => node.Maintenance.Snapshot(new(), options), async piece =>
         {
-            // Delete any leftover file, because overwriting it would keep its old permissions.
-            File.Delete(part);
-            await using (var file = PrivateFiles.Open(part, FileMode.CreateNew, FileShare.Read))
-            {
-                var left = ulong.MaxValue;
-                await endpoint.StreamAsync((node, options) => node.Maintenance.Snapshot(new(), options), async piece =>
-                {
-                    left = piece.RemainingBytes;
-                    await file.WriteAsync(piece.Blob.Memory, cancellationToken);
-                }, cancellationToken);
-                if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, Incomplete) { Address = endpoint.Address };
-                PlatformCalls.FlushData(file.SafeFileHandle, part);
-            }
-
-            var summary = SnapshotSummary.ReadAndVerify(part);
-            File.Move(part, path);
-            PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
-            return summary;
-        }
-        finally
-        {
-            File.Delete(part);
-        }
+            left = piece.RemainingBytes;
+            await file.Stream.WriteAsync(piece.Blob.Memory, cancellationToken);
+        }, cancellationToken);
+        if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, Incomplete) { Address = endpoint.Address };
+        file.Close();
+        var summary = SnapshotSummary.ReadAndVerify(file.PartPath);
+        file.Commit(replaces: false);
+        return summary;
     }
 }

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.RoleScripting;
 
@@ -33,9 +34,15 @@ internal static partial class ScriptCheck
         if (!File.Exists(path))
             return "does not exist, or this user cannot see it: "
                 + "correct the path (relative paths start at the current directory), or create the file.";
-        if (OperatingSystem.IsWindows()) return null;
+        if (OperatingSystem.IsWindows()) return ValidateForWindows(path);
         return Access(path, ExecuteAccess) == 0 ? ValidateInterpreter(path) : $"is not executable for this user: chmod +x '{path}'";
     }
+
+    /// <summary>A program can have any name, but a script needs its extension.</summary>
+    public static string? ValidateForWindows(string path) =>
+        WindowsCommand.HasKnownExtension(path) || ReadHead(path) is null or [(byte)'M', (byte)'Z', ..]
+            ? null
+            : "cannot be run on Windows: use a program, or a .cmd, .bat or .ps1 file.";
 
     /// <summary>Checks the first line, because the kernel cannot start a text file whose interpreter is missing.</summary>
     private static string? ValidateInterpreter(string path)

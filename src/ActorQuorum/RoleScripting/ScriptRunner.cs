@@ -94,20 +94,12 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
 
     private ProcessStartInfo StartInfo(RoleScript script, ScriptRole role)
     {
-        var start = new ProcessStartInfo(script.Path)
-        {
-            UseShellExecute = false,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment =
-            {
-                ["ACTORQUORUM_CLUSTER"] = cluster,
-                ["ACTORQUORUM_NODE"] = node,
-                ["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower",
-                ["ACTORQUORUM_LEADER"] = role.Leader,
-            },
-        };
+        var start = WindowsCommand.CreateStartInfo(script.Path, []);
+        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
+        start.Environment["ACTORQUORUM_CLUSTER"] = cluster;
+        start.Environment["ACTORQUORUM_NODE"] = node;
+        start.Environment["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower";
+        start.Environment["ACTORQUORUM_LEADER"] = role.Leader;
         foreach (var (name, value) in role.Fence.Variables) start.Environment[name] = value;
         return start;
     }

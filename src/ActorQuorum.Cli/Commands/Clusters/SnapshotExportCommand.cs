@@ -13,6 +13,7 @@ namespace ActorQuorum.Cli.Commands.Clusters;
 internal static class SnapshotExportCommand
 {
     private const int MemoryBytes = 16 << 20;
+    private const int BufferBytes = 64 << 10;
     private const string LockName = "export.lock";
 
     public static Command Build()
@@ -98,17 +99,16 @@ internal static class SnapshotExportCommand
 
     private static void Write(BackupFile backup, string path, string scratch, Dictionary<string, string> passwords)
     {
-        var (view, part, runs) = (backup.Store.View, Path.Combine(scratch, "db"), 0);
-        using (var sort = new ChangeSort(() => Create(Path.Combine(scratch, $"{runs++}"), FileOptions.DeleteOnClose), MemoryBytes))
-        using (var output = Create(part, FileOptions.None))
+        var (view, runs) = (backup.Store.View, 0);
+        using var file = new WholeFile(path, Path.Combine(scratch, "db"));
+        using (var sort = new ChangeSort(() => Create(Path.Combine(scratch, $"{runs++}")), MemoryBytes))
         {
+            var output = new BufferedStream(file.Stream, BufferBytes);
             foreach (var warning in new EtcdSnapshotWriter(view, passwords).Write(output, sort)) ErrorLine.Write($"WARNING. {warning}");
             output.Flush();
-            PlatformCalls.FlushData(output.SafeFileHandle, part);
         }
 
-        File.Move(part, path);
-        PlatformCalls.FlushDirectory(Path.GetDirectoryName(Path.GetFullPath(path))!);
+        file.Commit(replaces: false);
         Console.WriteLine($"""
             Exported revision {view.Revision} to {path}. Restore it on every member with `etcdutl snapshot restore`.
             Keys: {view.Keys.Live}. Leases: {view.Keys.Leases.Count}. Users: {view.Auth.Users.Count}. Roles: {view.Auth.Roles.Count}.
@@ -116,9 +116,9 @@ internal static class SnapshotExportCommand
             """);
     }
 
-    private static FileStream Create(string path, FileOptions options)
+    private static FileStream Create(string path)
     {
         PrivateFiles.Open(path, FileMode.CreateNew, FileShare.None).Dispose();
-        return new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None, bufferSize: 64 << 10, options);
+        return new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None, BufferBytes, FileOptions.DeleteOnClose);
     }
 }

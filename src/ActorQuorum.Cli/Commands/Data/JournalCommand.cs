@@ -65,24 +65,15 @@ internal static class JournalCommand
             var (path, count) = (parsed.GetRequiredValue(file), 0L);
             if (path.Length == 0 || Path.Exists(path))
                 throw new CommandFailedException(ExitCode.Usage, path is "" ? "FILE is empty." : $"{path} already exists. Choose another.");
-            var part = $"{path}.{Environment.ProcessId}.part";
             try
             {
-                await using (var output = PrivateFiles.Open(part, FileMode.CreateNew, FileShare.Read))
-                {
-                    count = await selection.WriteAsync(parsed, journal, new BufferedStream(output), isLive: false, isExact: true);
-                    PlatformCalls.FlushData(output.SafeFileHandle, part);
-                }
-
-                File.Move(part, path);
+                using var output = new WholeFile(path, $"{path}.{Environment.ProcessId}.part");
+                count = await selection.WriteAsync(parsed, journal, new BufferedStream(output.Stream), isLive: false, isExact: true);
+                output.Commit(replaces: false);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
                 throw new CommandFailedException(ExitCode.Failed, $"cannot write {path}: {e.Message}", e);
-            }
-            finally
-            {
-                if (File.Exists(part)) File.Delete(part);
             }
 
             if (journal.Format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteNumber("events", count)));

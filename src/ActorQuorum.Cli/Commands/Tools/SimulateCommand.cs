@@ -3,6 +3,7 @@ using System.Globalization;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Simulations;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Voting;
 using Spectre.Console;
@@ -240,7 +241,7 @@ internal static class SimulateCommand
         var path = Path.GetFullPath(string.Create(CultureInfo.InvariantCulture, $"history-of-seed-{seed}.html"));
         try
         {
-            verdict.WriteHtml(path);
+            WholeFile.Write(path, verdict.ToHtml(), isPrivate: false);
             Console.WriteLine($"a diagram of the history: {path}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

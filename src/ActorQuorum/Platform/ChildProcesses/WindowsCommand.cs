@@ -1,0 +1,73 @@
+using System.Buffers;
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Text.RegularExpressions;
+
+namespace ActorQuorum.Platform.ChildProcesses;
+
+/// <summary>Starts what a Windows shell would start for a command. Windows itself finds and runs only programs.</summary>
+/// <param name="folders">Where to look for a command without a folder, in order.</param>
+/// <param name="systemFolder">The folder of cmd.exe and Windows PowerShell.</param>
+internal sealed partial class WindowsCommand(IReadOnlyList<string> folders, string systemFolder)
+{
+    private const int InvalidParameter = 87;
+
+    private static readonly string[] s_extensions = [".com", ".exe", ".bat", ".cmd", ".ps1"];
+
+    private static readonly SearchValues<char> s_plain =
+        SearchValues.Create(@"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/\@+*?");
+
+    /// <summary>On other systems, the command is started as it is.</summary>
+    /// <exception cref="Win32Exception">A batch file cannot get one of the arguments.</exception>
+    public static ProcessStartInfo CreateStartInfo(string command, IReadOnlyList<string> arguments)
+    {
+        if (!OperatingSystem.IsWindows()) return new(command, arguments);
+        var path = (Environment.GetEnvironmentVariable("PATH") ?? "").Split(';', StringSplitOptions.RemoveEmptyEntries);
+        string[] current = Environment.GetEnvironmentVariable("NoDefaultCurrentDirectoryInExePath") is null ? ["."] : [];
+        return new WindowsCommand([.. current, .. path.Select(folder => folder.Trim('"'))], Environment.SystemDirectory)
+            .Resolve(command, arguments);
+    }
+
+    public static bool HasKnownExtension(string path) => s_extensions.Contains(Path.GetExtension(path), StringComparer.OrdinalIgnoreCase);
+
+    /// <inheritdoc cref="CreateStartInfo" path="/exception"/>
+    public ProcessStartInfo Resolve(string command, IReadOnlyList<string> arguments)
+    {
+        if (Find(command, Path.GetFileName(command) == command ? folders : ["."]) is not { } file) return new(command, arguments);
+        return Path.GetExtension(file).ToUpperInvariant() switch
+        {
+            ".PS1" => new(FindPowerShell(), ["-NoLogo", "-NoProfile", "-ExecutionPolicy", "Bypass", "-File", file, .. arguments]),
+            ".BAT" or ".CMD" => new(
+                Path.Combine(systemFolder, "cmd.exe"),
+                $"/d /e:on /v:off /s /c \"{string.Join(' ', [Quote(file), .. arguments.Select(QuoteIfNeeded)])}\""),
+            _ => new(file, arguments),
+        };
+    }
+
+    private static string? Find(string command, IEnumerable<string> places)
+    {
+        string[] names = HasKnownExtension(command) ? [command] : [.. s_extensions.Select(extension => command + extension)];
+        var found = places.SelectMany(folder => names.Select(name => Path.Combine(folder, name))).FirstOrDefault(File.Exists);
+        return found is null ? null : Path.GetFullPath(found);
+    }
+
+    private static string QuoteIfNeeded(string word) => word.Length > 0 && !word.AsSpan().ContainsAnyExcept(s_plain) ? word : Quote(word);
+
+    /// <summary>
+    /// Keeps a word from becoming a command. Quotes protect all characters of cmd.exe except the percent sign. An empty part of a variable
+    /// after each percent sign keeps it from forming the name of another one.
+    /// </summary>
+    private static string Quote(string word)
+    {
+        if (word.AsSpan().ContainsAny('\r', '\n'))
+            throw new Win32Exception(InvalidParameter, "a batch file cannot get an argument with a line break");
+        var text = BackslashesBeforeQuote().Replace(word, "$0$0").Replace("\"", "\"\"", StringComparison.Ordinal);
+        return $"\"{text.Replace("%", "%%cd:~,%", StringComparison.Ordinal)}\"";
+    }
+
+    [GeneratedRegex("""\\+(?="|$)""")]
+    private static partial Regex BackslashesBeforeQuote();
+
+    private string FindPowerShell() => Find("pwsh.exe", folders.Where(Path.IsPathRooted))
+        ?? Path.Combine(systemFolder, "WindowsPowerShell", "v1.0", "powershell.exe");
+}
