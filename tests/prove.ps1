@@ -2,17 +2,19 @@
 $ErrorActionPreference = 'Stop'
 Set-Location "$PSScriptRoot/.."
 
+. "$PSScriptRoot/prove-platforms.ps1"
+
 $aq = 'src/ActorQuorum.Cli/bin/Debug/net10.0/aq.dll'
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
 $seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|repeated writes|values healed|masterships)'
 
-# Arguments such as seed=7 are the options of `pressure`, `moves` and `copies`. With a number of seeds, the time has no default limit.
+# Arguments such as seed=7 are the options of some proofs. With a number of seeds, the time of `pressure` has no default limit.
 $options = @{}
 foreach ($argument in $args -like '*=*') {
     $option, $value = $argument -split '=', 2
-    if ($option -notin 'seed', 'seeds', 'minutes', 'aq') { throw "There is no option '$option'. Use seed, seeds, minutes or aq." }
+    if ($option -notin 'seed', 'seeds', 'minutes', 'cuts', 'aq') { throw "There is no option '$option'. Use seed, seeds, minutes, cuts or aq." }
     $options[$option] = $value
 }
 
@@ -42,6 +44,10 @@ $proofs = [ordered]@{
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
     pressure = ($chaos, 'pressure', "$runs/pressure", $firstSeed, $seedCount, $minutes, $pressed), '^(seeds|failed|gets|deletes): .*'
+    power    = ($chaos, 'power', "$runs/power", $firstSeed, ($options['cuts'] ?? 200), $pressed), '^(cuts|failed|skipped): .*'
+    windows  = (($chaos, 'windows', "$runs/windows", "$runs/wine", 'tests/WineRunner/failures.txt') + (Get-DefaultSuite)),
+        '^(cluster|tests|failed|skipped): .*'
+    arm      = ($chaos, 'arm', "$runs/arm", "$runs/arm64/aq", $pressed), '^(cluster|failed|skipped): .*'
 }
 
 $names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
@@ -50,34 +56,50 @@ foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }
 }
 
+$table = '', '| proof | result | figures |', '| --- | --- | --- |'
+foreach ($name in $names) {
+    if (-not ($obstacle = Find-Obstacle $name)) { continue }
+    $table += "| $name | skipped | $obstacle |"
+    $names = @($names -ne $name)
+}
+
+$pressing = @($names | Where-Object { $_ -in 'pressure', 'power', 'arm' })
 if ($names -contains 'pressure' -and -not $IsLinux) { throw 'The proof `pressure` needs Linux, because it mounts a tmpfs for each node.' }
 if ($options['aq'] -and -not (Test-Path $pressed -PathType Leaf)) { throw "There is no program $pressed." }
 
-if ($args -notcontains 'no-build' -and $names -ne 'pressure') {
+if ($args -notcontains 'no-build' -and $names.Count -gt $pressing.Count) {
     dotnet build ActorQuorum.sln
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 
 # Twenty members share the machine, so they are precompiled.
-if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'pressure') {
+if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'windows' -or $pressing) {
     dotnet publish tests/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 
-if ($names -contains 'native' -or ($names -contains 'pressure' -and -not $options['aq'])) {
+if ($names -contains 'native' -or ($pressing -and -not $options['aq'])) {
     dotnet publish src/ActorQuorum.Cli -c Release --use-current-runtime -p:Standalone=true -p:Native=true -o "$runs/native"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 
+foreach ($name in $names) {
+    Get-PlatformBuild $name $runs | ForEach-Object {
+        dotnet @_
+        if ($LASTEXITCODE -ne 0) { exit 1 }
+    }
+}
+
 $status = 0
-$table = '', '| proof | result | figures |', '| --- | --- | --- |'
 foreach ($name in $names) {
     $arguments, $pattern = $proofs[$name]
     Write-Output "dotnet $arguments"
     $lines = @()
     dotnet @arguments | Tee-Object -Variable lines
     $hasRun = $arguments[0] -ne 'test' -or ($lines -match 'Passed: +[1-9]' -and -not ($lines -match 'Skipped: +[1-9]'))
-    $result = if ($LASTEXITCODE -eq 0 -and $hasRun) { 'passed' } else { $status = 1; 'FAILED' }
+    $result = if ($LASTEXITCODE -eq 0 -and $hasRun) { 'passed' }
+        elseif ($LASTEXITCODE -eq 3 -and $lines -match '^skipped: ') { 'skipped' }
+        else { $status = 1; 'FAILED' }
     $figures = $lines | ForEach-Object { [regex]::Matches($_, $pattern) } | ForEach-Object { $_.Value -replace ' \|', ':' }
     $table += "| $name | $result | $($figures -join ', ') |"
 }

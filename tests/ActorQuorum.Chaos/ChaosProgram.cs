@@ -4,6 +4,7 @@ using ActorQuorum.Chaos.Driver;
 using ActorQuorum.Chaos.Faults;
 using ActorQuorum.Chaos.Histories;
 using ActorQuorum.Chaos.Member;
+using ActorQuorum.Chaos.Platforms;
 using ActorQuorum.Chaos.Pressure;
 
 namespace ActorQuorum.Chaos;
@@ -19,6 +20,10 @@ internal static class ChaosProgram
           bank DIRECTORY SEED FAULTS PROGRAM    injects FAULTS faults into samples/Bank, whose Bank.dll is PROGRAM
           pressure DIRECTORY SEED SEEDS MINUTES PROGRAM
                                                 loads three nodes of the aq in PROGRAM, until SEEDS seeds or MINUTES minutes are over
+          power DIRECTORY SEED CUTS PROGRAM     cuts the power of disk images under the aq in PROGRAM; needs root
+          arm DIRECTORY ARM-PROGRAM PROGRAM     runs an ARM64 member under qemu, among two others
+          windows DIRECTORY BUILT CAUSES [TEST-ASSEMBLY...]
+                                                runs a cluster and tests under Wine; CAUSES lists Wine's own failures
         A run needs Linux, an empty DIRECTORY, and the programs unshare, nsenter, ip and mount.
         """;
 
@@ -45,6 +50,14 @@ internal static class ChaosProgram
                 && int.TryParse(time, out var minutes) && minutes > 0 && File.Exists(program):
                 var proof = new PressureProof(Path.GetFullPath(directory), Path.GetFullPath(program));
                 return await Sandbox.RunAsync(args, () => proof.RunAsync(seed, count, TimeSpan.FromMinutes(minutes)), isCrowded: false);
+            case ["power", var directory, var first, var length, var program]
+                when IsEmpty(directory) && int.TryParse(first, out var seed) && int.TryParse(length, out var cuts) && File.Exists(program):
+                return await PlatformProofs.RunPowerAsync(args, Path.GetFullPath(directory), Path.GetFullPath(program), seed, cuts);
+            case ["arm", var directory, var armProgram, var program] when IsEmpty(directory):
+                return await PlatformProofs.RunArmAsync(
+                    args, Path.GetFullPath(directory), Path.GetFullPath(armProgram), Path.GetFullPath(program));
+            case ["windows", var directory, var built, var causes, .. var assemblies] when IsEmpty(directory):
+                return await PlatformProofs.RunWindowsAsync(args, Path.GetFullPath(directory), Path.GetFullPath(built), causes, assemblies);
             case ["report", var directory] when !IsEmpty(directory):
                 return Report(directory);
             default:

@@ -43,6 +43,21 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
             Nodes = 3, Seconds = 10, Faults = ["LoseFiles"],
         },
         new("directory not flushed after a rename", new Edit(Segment, "files.FlushDirectory(directory); return", "return")),
+        new("node waits to delete a segment that another program holds",
+            new Edit(Segment, "&& files.TryDelete(path)) {", ") { files.Delete(path);"))
+        {
+            Nodes = 3, Seconds = 15, Snapshots = true, ValueFiles = true, Options = ["Windows"],
+        },
+        new("held segment skipped, so the log has a gap",
+            new Edit(Segment, "&& files.TryDelete(path)) {", ") { files.TryDelete(path);"))
+        {
+            Nodes = 3, Seconds = 15, Snapshots = true, ValueFiles = true, Options = ["Windows"],
+        },
+        new("held file never deleted",
+            new Edit("src/ActorQuorum/Platform/Files/Leftovers.cs", "paths.RemoveAll(Delete);", ""))
+        {
+            Nodes = 3, Seconds = 15, Snapshots = true, ValueFiles = true, Options = ["Windows"],
+        },
         new("segment renamed before it is flushed", new Edit(Segment, "file.Append(bytes); file.Flush();", "file.Append(bytes);")),
     ];
 

@@ -70,8 +70,11 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
         catch (SocketException e)
         {
             socket.Dispose();
+
+            // Windows denies access to a port whose owner does not share it.
             throw new IOException(
                 e.SocketErrorCode == SocketError.AddressAlreadyInUse
+                || (e.SocketErrorCode == SocketError.AccessDenied && OperatingSystem.IsWindows())
                     ? $"Cannot listen for other nodes on UDP port {target.Port}: another process has bound it exclusively. "
                       + "Stop that process, or choose another broadcast port for all nodes of this network."
                     : $"Cannot listen for other nodes on UDP port {target.Port}: {e.Message} ({e.SocketErrorCode}).",

@@ -52,5 +52,15 @@ internal sealed class SqlJournal(string name) : IDisposable
         return rows;
     }
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose()
+    {
+        try
+        {
+            _folder.Delete(recursive: true);
+        }
+        catch (IOException) when (OperatingSystem.IsWindows())
+        {
+            // A connection of the plugin can outlive its actor system, and Windows does not delete an open file.
+        }
+    }
 }

@@ -9,7 +9,7 @@ public sealed class VotingTests
 {
     private readonly int _broadcastPort = FreePort.Udp();
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task Nodes_leave_by_dispatch_and_with_their_actor_system()
     {
         var system = ActorSystem.Create("shop");

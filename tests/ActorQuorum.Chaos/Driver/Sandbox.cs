@@ -13,7 +13,8 @@ internal static class Sandbox
     /// <summary>The command that starts this program.</summary>
     public static string[] Command { get; } = ["dotnet", typeof(Sandbox).Assembly.Location];
 
-    public static async Task<int> RunAsync(string[] args, Func<Task<int>> drive, bool isCrowded = true)
+    /// <remarks>Only the machine's own root can mount an image. <paramref name="keepsUser"/> leaves out the user namespace.</remarks>
+    public static async Task<int> RunAsync(string[] args, Func<Task<int>> drive, bool isCrowded = true, bool keepsUser = false)
     {
         if (Environment.GetEnvironmentVariable(InsideVariable) is not null)
         {
@@ -22,8 +23,9 @@ internal static class Sandbox
             return await drive();
         }
 
+        string[] user = keepsUser ? [] : ["--map-root-user"];
         var start = new ProcessStartInfo(
-            "unshare", ["--map-root-user", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", .. Command, .. args])
+            "unshare", [.. user, "--net", "--pid", "--fork", "--kill-child", "--mount-proc", .. Command, .. args])
         {
             RedirectStandardInput = true,
             Environment = { [InsideVariable] = "1", ["DOTNET_EnableDiagnostics"] = "0" },

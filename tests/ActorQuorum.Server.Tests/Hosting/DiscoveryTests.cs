@@ -102,7 +102,8 @@ public sealed class DiscoveryTests
     [InlineData("https://[::1]:5001", null, "https://[::1]:5001/")]
     public void A_replica_never_registers_a_wildcard(string listening, string? host, string? expected)
     {
-        var address = OwnAddresses.Select(new() { Host = host }, [listening, "http://unix:/run/shop.sock"]).ShouldHaveSingleItem();
+        var socket = $"http://unix:{Path.GetFullPath("shop.sock").Replace('\\', '/')}";
+        var address = OwnAddresses.Select(new() { Host = host }, [listening, socket]).ShouldHaveSingleItem();
 
         if (expected is not null) address.AbsoluteUri.ShouldBe(expected);
         else IPAddress.Parse(address.DnsSafeHost).ShouldNotBeOneOf(IPAddress.Any, IPAddress.IPv6Any);

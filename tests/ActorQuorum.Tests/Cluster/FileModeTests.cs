@@ -15,7 +15,7 @@ public sealed partial class FileModeTests : IDisposable
     private readonly string _home = Path.Combine(AppContext.BaseDirectory, "nodes", Guid.NewGuid().ToString("n"));
     private readonly string _directory;
 
-    public FileModeTests() => _directory = Path.Combine(_home, "n1");
+    public FileModeTests() => _directory = Path.Combine(Directory.CreateDirectory(_home).FullName, "n1");
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
 

@@ -27,11 +27,9 @@ public sealed class FileIdentityTests : IDisposable
         Find(100).ShouldBe(FileChange.Replaced);
     }
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public void Older_content_of_the_same_length_counts_as_a_replacement()
     {
-        // Windows allows no second writer.
-        if (OperatingSystem.IsWindows()) return;
         var path = Path.Combine(_root, "file");
         using var file = new LocalFile(path, create: true);
         file.Preallocate(100);

@@ -18,7 +18,7 @@ public sealed class VanishingFileTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task An_emptied_directory_takes_no_write_and_founds_noCluster_until_the_operator_agrees()
     {
         await Cluster["n1"].Store.PutAsync("a", "1").InTime();
@@ -34,7 +34,7 @@ public sealed class VanishingFileTests : IAsyncLifetime
         (await Cluster.GetAsync("n1", "a")).ShouldBeNull();
     }
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task An_older_copy_of_the_segment_takes_no_write_and_does_not_start()
     {
         var older = Read(Segments[^1]);
@@ -55,13 +55,12 @@ public sealed class VanishingFileTests : IAsyncLifetime
         File.Exists(Path.Combine(Root, "files-lost")).ShouldBeFalse();
     }
 
-    [Theory]
+    [SkippableTheory]
     [InlineData("lock")]
     [InlineData("log/0000000000000001.wal")]
     public async Task An_idle_node_stops_without_its_lock_or_an_old_segment(string name)
     {
-        // Windows does not let anyone delete the lock.
-        if (name == "lock" && OperatingSystem.IsWindows()) return;
+        Skip.If(name == "lock" && OperatingSystem.IsWindows(), "Windows does not let anyone delete the lock.");
         while (Segments.Length < 2) await Cluster["n1"].Store.PutAsync("a", new string('a', 40_000)).InTime();
         var path = Path.GetFullPath(name, Root);
         File.Delete(path);
@@ -86,7 +85,7 @@ public sealed class VanishingFileTests : IAsyncLifetime
         (await Cluster.GetAsync("n1", "a")).ShouldBe(value);
     }
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task A_deleted_value_file_is_written_again_from_the_log_and_its_older_values_are_reported()
     {
         await Cluster.PutAsync("old");

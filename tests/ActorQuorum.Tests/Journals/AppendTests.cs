@@ -70,7 +70,7 @@ public sealed class AppendTests
         var request = AppendBatch.Begin(TestEvents.Keys, records: 1, capacity: 100, isStrict: true);
         AppendBatch.Write(request, KeyName.Of("a"), knownHighest: 0, last: 1, [], "record"u8);
 
-        var result = store.Apply(2, Command.Encode(CommandKind.Append, request.Written.Span, default));
+        var result = store.Apply(2, Command.Encode(CommandKind.Append, request.Written, default));
 
         result.Error.ShouldBe(Refusal.MalformedMessage.Error);
     }

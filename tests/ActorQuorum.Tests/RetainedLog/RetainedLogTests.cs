@@ -10,11 +10,12 @@ namespace ActorQuorum.Tests.RetainedLog;
 /// <summary>Embedded nodes that keep almost none of their log in memory.</summary>
 public sealed class RetainedLogTests
 {
-    [Theory]
+    [SkippableTheory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_follower_catches_up_from_the_disk_and_needs_a_snapshot_only_after_damage(bool isDamaged)
     {
+        Skip.If(isDamaged && OperatingSystem.IsWindows(), "Windows protects the files that a node has open.");
         await using var cluster = new UncachedCluster(3);
         await cluster.StartAllAsync();
         await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.CanVote), "all members can vote");

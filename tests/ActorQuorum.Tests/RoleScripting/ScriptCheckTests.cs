@@ -60,7 +60,7 @@ public sealed class ScriptCheckTests : IDisposable
     [Fact]
     public void A_relative_path_is_relative_to_the_current_directory()
     {
-        var path = _shell.Write("up", "#!/bin/sh\n");
+        var path = _shell.Write("up.cmd", "#!/bin/sh\n");
         RoleScript.Create("on-leader", Path.GetRelativePath(Environment.CurrentDirectory, path))!.Path.ShouldBe(path);
     }
 

@@ -36,7 +36,7 @@ public sealed class GiveUpTests
     public void A_name_is_safe_in_a_shell_and_in_a_log(string key, string name) =>
         LostKey.GetName(ByteString.CopyFromUtf8(key).Span).ShouldBe(name);
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task A_cluster_in_which_all_have_lost_a_value_gets_past_the_writes_that_need_it()
     {
         await using var cluster = new UncachedCluster(3);
@@ -85,7 +85,7 @@ public sealed class GiveUpTests
         foreach (var name in s_names) (await cluster.GetAsync(name, "a"), await cluster.GetAsync(name, "b")).ShouldBe((null, null));
     }
 
-    [Theory]
+    [TheoryThat(Needs.UnprotectedFiles)]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_write_that_a_running_member_has_applied_is_kept_or_discarded_everywhere(bool isAppliedAfterTheSurvey)

@@ -7,7 +7,7 @@ public sealed class HealingTests(HealingTests.SharedCluster shared) : IClassFixt
 {
     private readonly UncachedCluster _cluster = shared.Cluster;
 
-    [Theory]
+    [TheoryThat(Needs.UnprotectedFiles)]
     [InlineData(1000)]
     [InlineData(700_000)]
     public async Task A_read_returns_the_right_bytes(int length)
@@ -17,7 +17,7 @@ public sealed class HealingTests(HealingTests.SharedCluster shared) : IClassFixt
         _cluster.Loggers.Has("n1 has a damaged value in").ShouldBeTrue();
     }
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task One_intact_copy_is_enough_for_a_comparison()
     {
         var leader = await _cluster.LeaderAsync();
@@ -29,7 +29,7 @@ public sealed class HealingTests(HealingTests.SharedCluster shared) : IClassFixt
         foreach (var name in new[] { first, second }) (await _cluster.GetAsync(name, "swap")).ShouldBe("new");
     }
 
-    [Theory]
+    [TheoryThat(Needs.UnprotectedFiles)]
     [InlineData("copy")]
     [InlineData("catch")]
     public async Task A_processor_sees_the_healed_value(string processor)
@@ -39,7 +39,7 @@ public sealed class HealingTests(HealingTests.SharedCluster shared) : IClassFixt
         (await _cluster.GetAsync("n2", $"copy of {processor}")).ShouldBe(value);
     }
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task A_watch_returns_the_healed_previous_value()
     {
         var value = await PutAndDamageAsync("watch", 1000, "n3");

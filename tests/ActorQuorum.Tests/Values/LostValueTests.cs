@@ -33,7 +33,7 @@ public sealed class LostValueTests
         cluster["n3"].Status.CanVote.ShouldBeTrue();
     }
 
-    [Fact]
+    [FactThat(Needs.UnprotectedFiles)]
     public async Task A_sole_member_reports_the_loss_and_continues_after_an_overwrite()
     {
         await using var cluster = new UncachedCluster(1);

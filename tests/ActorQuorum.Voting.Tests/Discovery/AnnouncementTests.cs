@@ -107,7 +107,7 @@ public sealed class AnnouncementTests
         AnnouncementCodec.Decode(bytes, IPAddress.Parse("127.0.0.9"), Cluster, Self, out _).ShouldBe(AnnouncementVerdict.Taken);
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public void A_node_advertises_the_address_of_its_outgoing_interface()
     {
         ReachableAddress.FindLocalAddress(IPAddress.Parse("127.255.255.255")).ShouldBe(IPAddress.Loopback);

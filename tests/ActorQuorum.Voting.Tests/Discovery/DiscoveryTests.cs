@@ -23,7 +23,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
         foreach (var discovery in _started) await discovery.DisposeAsync();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task Nodes_on_one_machine_share_the_port()
     {
         var found = new Dictionary<ulong, HashSet<ulong>>();
@@ -40,7 +40,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
         await Eventually.ShouldBeAsync(() => nodes[1].Counters.Received(AnnouncementVerdict.Own) > 0, "its own announcement is recognized");
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-14")]
     public async Task Invalid_datagrams_are_counted_and_ignored()
     {
@@ -77,7 +77,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
         Lines.Warnings.Count(warning => warning.Contains("OtherVersion", StringComparison.Ordinal)).ShouldBe(1);
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task Excess_announcements_are_dropped_and_counted()
     {
         var found = 0;
@@ -102,7 +102,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
             "a new announcement is accepted once the queue has room");
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public void The_error_for_a_port_in_use_suggests_another_port()
     {
         using var holder = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
@@ -112,7 +112,7 @@ public sealed class DiscoveryTests : IAsyncLifetime
         Should.Throw<IOException>(() => discovery.Start(_ => { })).Message.ShouldContain("another broadcast port");
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task Nothing_is_sent_before_startup_or_after_disposal()
     {
         var senders = new List<ulong>();

@@ -16,7 +16,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _network.StopAsync();
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task A_node_that_never_answers_does_not_delay_the_election()
     {
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -25,7 +25,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
         await ElectWithFakePeerAsync(((IPEndPoint)silent.LocalEndPoint!).Port);
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task A_node_that_never_votes_does_not_delay_the_election()
     {
         using var listening = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -38,7 +38,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
         await withoutActors.Terminate();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task An_announced_address_without_a_listener_does_not_delay_the_election()
     {
         using var closedPort = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

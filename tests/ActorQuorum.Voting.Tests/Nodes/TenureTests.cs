@@ -15,7 +15,7 @@ public sealed class TenureTests : IAsyncLifetime
     [SkippableFact]
     public async Task A_returning_slave_does_not_make_the_master_run_its_script_again()
     {
-        Skip.If(OperatingSystem.IsWindows(), "These scripts are for a POSIX shell.");
+        Skip.IfNot(OperatingSystem.IsLinux(), "The test needs a POSIX shell, and broadcasts on the loopback interface.");
         using var shell = new ScriptDirectory();
         var log = shell.GetPath("log");
         var up = shell.Write("up", $"#!/bin/sh\necho \"up $ACTORQUORUM_EPOCH\" >> '{log}'\n");

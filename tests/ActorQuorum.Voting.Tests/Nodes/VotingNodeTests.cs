@@ -12,7 +12,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _network.StopAsync();
 
-    [Theory]
+    [TheoryThat(Needs.LoopbackBroadcast)]
     [InlineData(NodeRuntime.Loop)]
     [InlineData(NodeRuntime.Pool)]
     [InlineData(NodeRuntime.Threads)]
@@ -29,7 +29,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
             () => _network.Loggers.Has("to connected by handshake, 3 nodes connected now"), "a node logs that all three are connected");
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-12")]
     public async Task A_single_node_becomes_the_master_after_its_discovery_window()
     {
@@ -41,7 +41,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         b.Status.Connected.ShouldBeEmpty();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-6")]
     [Trait("Row", "QC-8")]
     public async Task The_next_oldest_node_replaces_a_master_that_leaves()
@@ -59,7 +59,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         _network.Loggers.Has("A left gracefully").ShouldBeTrue();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-7")]
     public async Task A_killed_node_is_lost_until_a_node_with_its_name_returns()
     {
@@ -75,7 +75,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         await VotingNetwork.UntilAsync(() => a.Status.Lost.Count == 0 && a.Status.Connected is ["B", "C"], "C is back on another port");
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-5")]
     public async Task A_node_without_a_majority_stops_and_reports_why()
     {
@@ -88,7 +88,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         _network.Loggers.Has("C is dispatching").ShouldBeTrue();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-10")]
     public async Task A_second_node_with_the_same_name_is_refused_and_stops()
     {
@@ -102,7 +102,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         a.Completion.IsCompleted.ShouldBeFalse();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-9")]
     public async Task Role_changes_start_with_the_current_role_and_complete_when_the_node_stops()
     {
@@ -120,7 +120,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         (await CollectAsync(a)).ShouldHaveSingleItem().Role.ShouldBe(VotingRole.None);
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-10")]
     public async Task A_busy_port_is_logged_and_the_next_free_one_is_used()
     {
@@ -134,7 +134,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
             () => _network.StartAsync(_network.CreateOptions("C") with { Port = busy, TakesNextFreePort = false }));
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-14")]
     public async Task The_epoch_survives_a_restart_and_its_directory_is_locked()
     {
@@ -158,9 +158,10 @@ public sealed class VotingNodeTests : IAsyncLifetime
         }
     }
 
-    [Fact]
+    [SkippableFact]
     public async Task A_failed_disk_stops_the_node_before_it_becomes_the_master()
     {
+        Skip.IfNot(OperatingSystem.IsLinux(), "The test deletes a locked directory, and broadcasts on the loopback interface.");
         var directory = Directory.CreateTempSubdirectory("actorquorum-epoch-");
         var a = await VotingNode.StartAsync(
             _network.CreateSlowOptions("A") with { DataDirectory = directory.FullName }, new RecordingLoggers());
@@ -172,7 +173,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         await a.DisposeAsync();
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     [Trait("Row", "QC-14")]
     public async Task Metrics_report_datagrams_and_roles()
     {
@@ -187,7 +188,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         GetMetric(a, "actorquorum.discovery.datagrams", "too-large").ShouldBe(0);
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task Invalid_settings_are_refused_before_anything_is_opened()
     {
         var good = _network.CreateOptions("A");
@@ -201,7 +202,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
         foreach (var options in bad) await Should.ThrowAsync<ArgumentException>(() => _network.StartAsync(options), options.ToString());
     }
 
-    [Fact]
+    [FactThat(Needs.LoopbackBroadcast)]
     public async Task Names_can_be_long_and_use_any_alphabet()
     {
         string[] names = [new('ノ', 300), "узел 🙂", "نود"];

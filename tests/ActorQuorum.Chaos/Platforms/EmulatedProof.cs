@@ -1,0 +1,77 @@
+using System.Diagnostics;
+
+namespace ActorQuorum.Chaos.Platforms;
+
+/// <summary>
+/// Takes a cluster of three through its life, with n1 and perhaps the others on another platform
+/// (docs/internals/proof.md, "Other platforms"). Each step ends with a check of all data.
+/// </summary>
+internal sealed class EmulatedProof : IDisposable
+{
+    private const int ReplacedFiles = 3;
+
+    private static readonly TimeSpan s_maxStep = TimeSpan.FromMinutes(5);
+
+    private readonly SmallCluster _cluster;
+    private readonly CheckedLoad _load;
+
+    public EmulatedProof(Launcher first, Launcher others)
+    {
+        _cluster = new([first, others, others], basePort: 32000, electionTimeoutMs: 4000);
+        _load = new(_cluster, seed: 1);
+    }
+
+    /// <exception cref="BrokenPromiseException">A step fails.</exception>
+    public async Task RunAsync()
+    {
+        await _load.VerifyAsync(_cluster.Members);
+        await ReplaceFilesAsync("all three members take snapshots and merge", _cluster.Members);
+
+        // Whichever member leads, it is killed in one of these rounds. Its log then falls so far behind that it needs a snapshot.
+        foreach (var member in _cluster.Members)
+        {
+            await _load.RunAsync(() => KillAsync(member), abandons: false);
+            await ReplaceFilesAsync($"n{member} is killed, and catches up", [.. _cluster.Members.Where(other => other != member)]);
+        }
+
+        await _cluster.GetLauncher(1).RunAsync("snapshot", "save", "1.snap", "--endpoints", _cluster.GetAddress(1));
+        _cluster.Kill(_cluster.Members);
+        foreach (var member in _cluster.Members)
+        {
+            Directory.Delete(_cluster.GetDataDirectory(member), recursive: true);
+            await _cluster.GetLauncher(member).RunAsync("snapshot", "restore", "1.snap", "-c", SmallCluster.Settings, "-n", $"n{member}");
+        }
+
+        await _load.VerifyAsync(_cluster.Members);
+        await ReplaceFilesAsync("a backup is restored", _cluster.Members);
+        Console.WriteLine($"cluster: lost none of {_load.Writes} writes");
+    }
+
+    public void Dispose() => _cluster.Dispose();
+
+    private async Task KillAsync(int member)
+    {
+        await _cluster.WaitForNewFileAsync(".idx", s_maxStep, member);
+        _cluster.Kill(member);
+    }
+
+    /// <summary>Writes until the members have replaced more snapshots and index files.</summary>
+    private async Task ReplaceFilesAsync(string step, int[] members)
+    {
+        var goals = members.SelectMany(member => new[] { (Extension: ".snap", Member: member), (Extension: ".idx", Member: member) })
+            .ToDictionary(kind => kind, kind => _cluster.CountReplaced(kind.Extension, kind.Member) + ReplacedFiles);
+        await _load.RunAsync(WaitAsync, abandons: false);
+        await _load.VerifyAsync(_cluster.Members);
+        Console.WriteLine($"passed: {step}");
+
+        async Task WaitAsync()
+        {
+            var clock = Stopwatch.StartNew();
+            while (goals.Count(goal => _cluster.CountReplaced(goal.Key.Extension, goal.Key.Member) < goal.Value) > 0)
+            {
+                if (clock.Elapsed > s_maxStep) throw new BrokenPromiseException($"too few files were replaced in this step: {step}");
+                await Task.Delay(100);
+            }
+        }
+    }
+}

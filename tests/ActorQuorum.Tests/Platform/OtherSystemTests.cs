@@ -1,0 +1,72 @@
+using System.Globalization;
+using System.Net.Sockets;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Sockets;
+
+namespace ActorQuorum.Tests.Platform;
+
+public sealed class OtherSystemTests : IDisposable
+{
+    private readonly string _root = Directory.CreateTempSubdirectory("actorquorum-").FullName;
+    private readonly LocalFileSystem _files = new();
+
+    public void Dispose() => Directory.Delete(_root, recursive: true);
+
+    [Theory]
+    [InlineData(@"C:\data", @"\\?\C:\data")]
+    [InlineData(@"\\server\share\data", @"\\?\UNC\server\share\data")]
+    [InlineData(@"\\.\C:\data", @"\\?\C:\data")]
+    [InlineData(@"\\?\UNC\server\share", @"\\?\UNC\server\share")]
+    public void Every_kind_of_Windows_path_has_an_extended_form(string path, string extended) =>
+        WindowsFiles.ToExtendedPath(path).ShouldBe(extended);
+
+    [SkippableTheory]
+    [InlineData("")]
+    [InlineData(@"\\?\")]
+    [InlineData(@"\\.\")]
+    public void A_long_Windows_path_can_be_measured_and_its_files_renamed(string prefix)
+    {
+        Skip.IfNot(OperatingSystem.IsWindows(), "Only Windows has such paths.");
+        var directory = Path.Combine(prefix + _root, new string('a', 200), new string('b', 100));
+        _files.CreateDirectory(directory);
+
+        WholeFile.Write(Path.Combine(directory, "file"), "text", isPrivate: true);
+
+        _files.List(directory).ShouldBe(["file"]);
+        _files.GetFreeBytes(directory).ShouldBeGreaterThan(0);
+    }
+
+    [SkippableFact]
+    public void A_file_that_another_program_reads_is_neither_deleted_nor_replaced_until_it_is_closed()
+    {
+        Skip.IfNot(OperatingSystem.IsWindows(), "Only Windows protects open files.");
+        var (held, other) = (Path.Combine(_root, "held"), Path.Combine(_root, "other"));
+        File.WriteAllText(held, "");
+        File.WriteAllText(other, "");
+
+        using (File.OpenRead(held))
+            (_files.TryDelete(held), _files.TryRename(other, held), _files.TryRename(held, other)).ShouldBe((false, false, false));
+
+        _files.Rename(other, held);
+        _files.Delete(held);
+        _files.List(_root).ShouldBeEmpty();
+    }
+
+    [SkippableFact]
+    public void The_limit_of_open_files_is_read_from_the_system()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux has /proc.");
+        var line = File.ReadLines("/proc/self/limits").Single(line => line.StartsWith("Max open files", StringComparison.Ordinal));
+
+        DescriptorLimit.Read().ShouldBe(int.Parse(line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[3], CultureInfo.InvariantCulture));
+    }
+
+    [Fact]
+    public void A_refused_socket_option_does_not_prevent_the_others()
+    {
+        // A datagram socket refuses all options of TCP.
+        using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+
+        Should.NotThrow(() => PeerSockets.Tune(socket, TimeSpan.FromSeconds(10)));
+    }
+}
