@@ -17,7 +17,8 @@ function Find-Obstacle([string] $Name) {
     unshare @user --net --pid --fork --mount-proc true 2>$null
     if ($LASTEXITCODE -ne 0) { return 'it needs Linux namespaces' }
     if ($Name -ne 'arm') { return }
-    $missing = 'libc.so.6', 'libstdc++.so.6', 'libssl.so.3', 'libcrypto.so.3' | Where-Object { -not (Test-Path "/usr/aarch64-linux-gnu/lib/$_") }
+    $missing = 'libc.so.6', 'libstdc++.so.6', 'libssl.so.3', 'libcrypto.so.3' |
+        Where-Object { -not (Test-Path "/usr/aarch64-linux-gnu/lib/$_") }
     if ($missing) { return "it needs $($missing -join ' and ') for ARM64 in /usr/aarch64-linux-gnu/lib" }
 }
 
@@ -28,7 +29,7 @@ function Get-PlatformBuild([string] $Name, [string] $Folder) {
     if ($Name -eq 'arm') { , ($publish + '-r', 'linux-arm64', '-o', "$Folder/arm64") }
     if ($Name -ne 'windows') { return }
     , ($publish + '-r', 'win-x64', '-o', "$Folder/wine/aq")
-    , ('build', 'tests/WineRunner', "-p:DotnetRoot=$PWD/$Folder/wine/dotnet", '-o', "$Folder/wine/runner")
+    , ('build', 'tests/WineRunner', "-p:DotnetRoot=$PWD/$Folder/wine/runtime", '-o', "$Folder/wine/runner")
 }
 
 # Returns the assemblies of `dotnet test ActorQuorum.sln`.

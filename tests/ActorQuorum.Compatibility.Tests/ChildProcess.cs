@@ -34,13 +34,16 @@ internal sealed class ChildProcess : IDisposable
     public async Task<ProcessResult> WaitAsync()
     {
         await _process.WaitForExitAsync().InTime();
-        return new(_process.ExitCode, await _output, await _errors);
+        return new(_process.ExitCode, (await _output).ReplaceLineEndings("\n"), (await _errors).ReplaceLineEndings("\n"));
     }
 
     public void Dispose()
     {
-        _process.Kill();
+        _process.Kill(entireProcessTree: true);
         _process.WaitForExit();
+
+        // The output closes when the last process of the tree has ended.
+        _output.Wait();
         _process.Dispose();
     }
 }

@@ -6,8 +6,12 @@ namespace ActorQuorum.Compatibility.Tests;
 public sealed class MetricTests(RunningNodes nodes)
 {
     [Fact]
-    public async Task Running_nodes_report_the_released_metrics() =>
-        ReleasedItems.AssertNoneIsLost(ReleasedItems.OfKind("metric", "instrument").Except(await ListAsync()));
+    public async Task Running_nodes_report_the_released_metrics()
+    {
+        // Windows has no file descriptors.
+        string[] absent = OperatingSystem.IsWindows() ? ["metric process_max_fds gauge", "metric process_open_fds gauge"] : [];
+        ReleasedItems.AssertNoneIsLost(ReleasedItems.OfKind("metric", "instrument").Except(absent).Except(await ListAsync()));
+    }
 
     [Fact]
     public async Task New_metrics_are_recorded() => ReleasedItems.AssertAreRecorded(await ListAsync());

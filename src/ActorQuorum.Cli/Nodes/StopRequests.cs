@@ -73,7 +73,8 @@ internal sealed class StopRequests : IDisposable
 
     private void Request()
     {
-        if (!_requested.TrySetResult(StopRequest.Signal))
+        // When Windows shuts down, a service gets both a signal and a request of the service manager.
+        if (!_requested.TrySetResult(StopRequest.Signal) && !WindowsService.Stopping.CanBeCanceled)
             _requestedAgain.TrySetResult();
     }
 

@@ -18,8 +18,8 @@ internal static class ProcessSeries
         yield return Gauge("process_resident_memory_bytes", "Physical memory of the process.", Environment.WorkingSet);
         yield return Gauge("process_start_time_seconds", "Start time of the process, in seconds since 1970.", s_startSeconds.Value);
         if (!descriptors.IsLimited) yield break;
-        yield return Gauge("process_open_fds", "Open file descriptors, on Linux.", descriptors.Count());
-        yield return Gauge("process_max_fds", "The limit for open file descriptors, on Linux.", descriptors.Limit);
+        yield return Gauge("process_open_fds", "Open file descriptors, except on Windows.", descriptors.Count());
+        yield return Gauge("process_max_fds", "The limit for open file descriptors, except on Windows.", descriptors.Limit);
     }
 
     private static MetricFamilySnapshot Gauge(string name, string description, double value) =>

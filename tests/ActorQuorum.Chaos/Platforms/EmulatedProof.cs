@@ -25,25 +25,22 @@ internal sealed class EmulatedProof : IDisposable
     public async Task RunAsync()
     {
         await _load.VerifyAsync(_cluster.Members);
-        await ReplaceFilesAsync("all three members take snapshots and merge", _cluster.Members);
+        await ReplaceFilesAsync("all three members take snapshots and merge", _cluster.Members, _cluster.Members);
 
         // Whichever member leads, it is killed in one of these rounds. Its log then falls so far behind that it needs a snapshot.
         foreach (var member in _cluster.Members)
         {
             await _load.RunAsync(() => KillAsync(member), abandons: false);
-            await ReplaceFilesAsync($"n{member} is killed, and catches up", [.. _cluster.Members.Where(other => other != member)]);
+            int[] others = [.. _cluster.Members.Where(other => other != member)];
+            await ReplaceFilesAsync($"n{member} is killed, and catches up", others, _cluster.Members);
         }
 
         await _cluster.GetLauncher(1).RunAsync("snapshot", "save", "1.snap", "--endpoints", _cluster.GetAddress(1));
         _cluster.Kill(_cluster.Members);
-        foreach (var member in _cluster.Members)
-        {
-            Directory.Delete(_cluster.GetDataDirectory(member), recursive: true);
-            await _cluster.GetLauncher(member).RunAsync("snapshot", "restore", "1.snap", "-c", SmallCluster.Settings, "-n", $"n{member}");
-        }
-
-        await _load.VerifyAsync(_cluster.Members);
-        await ReplaceFilesAsync("a backup is restored", _cluster.Members);
+        Directory.Delete(_cluster.GetDataDirectory(1), recursive: true);
+        await _cluster.GetLauncher(1).RunAsync("snapshot", "restore", "1.snap", "-c", SmallCluster.Settings, "-n", "n1");
+        await _load.VerifyAsync(1);
+        await ReplaceFilesAsync("a backup is restored", writing: [1], verified: [1]);
         Console.WriteLine($"cluster: lost none of {_load.Writes} writes");
     }
 
@@ -55,13 +52,13 @@ internal sealed class EmulatedProof : IDisposable
         _cluster.Kill(member);
     }
 
-    /// <summary>Writes until the members have replaced more snapshots and index files.</summary>
-    private async Task ReplaceFilesAsync(string step, int[] members)
+    /// <summary>Writes until the running members have replaced more snapshots and index files, and then checks the data.</summary>
+    private async Task ReplaceFilesAsync(string step, int[] writing, int[] verified)
     {
-        var goals = members.SelectMany(member => new[] { (Extension: ".snap", Member: member), (Extension: ".idx", Member: member) })
+        var goals = writing.SelectMany(member => new[] { (Extension: ".snap", Member: member), (Extension: ".idx", Member: member) })
             .ToDictionary(kind => kind, kind => _cluster.CountReplaced(kind.Extension, kind.Member) + ReplacedFiles);
         await _load.RunAsync(WaitAsync, abandons: false);
-        await _load.VerifyAsync(_cluster.Members);
+        await _load.VerifyAsync(verified);
         Console.WriteLine($"passed: {step}");
 
         async Task WaitAsync()

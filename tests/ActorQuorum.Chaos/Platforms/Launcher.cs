@@ -29,7 +29,8 @@ internal sealed record Launcher(string Directory, params string[] Command)
         var lastLine = "";
         using var process = Start(arguments, line => lastLine = line);
         await process.WaitForExitAsync();
-        if (process.ExitCode != 0) throw new BrokenPromiseException($"`aq {string.Join(' ', arguments)}` failed: {lastLine}");
+        if (process.ExitCode != 0)
+            throw new BrokenPromiseException($"`{Path.GetFileName(Command[^1])} {string.Join(' ', arguments)}` failed: {lastLine}");
     }
 }
 

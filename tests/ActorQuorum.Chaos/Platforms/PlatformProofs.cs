@@ -22,30 +22,34 @@ internal static class PlatformProofs
             await proof.RunAsync();
         });
 
-    /// <summary><paramref name="built"/> has the folders <c>aq</c>, <c>runner</c> and <c>dotnet</c>.</summary>
+    /// <summary><paramref name="built"/> has the folders <c>aq</c>, <c>runner</c> and <c>runtime</c>.</summary>
     public static Task<int> RunWindowsAsync(string[] args, string directory, string built, string causesFile, string[] assemblies) =>
         RunAsync(args, directory, async () =>
         {
-            StartWine(Path.Combine(directory, "wine"), Path.Combine(built, "dotnet"));
+            StartWine(Path.Combine(directory, "wine"), Path.Combine(built, "runtime"));
             var aq = new Launcher(directory, "wine", Path.Combine(built, "aq", "aq.exe"));
-            using (var proof = new EmulatedProof(aq, aq)) await proof.RunAsync();
             await new WindowsChecks(aq).RunAsync();
+            using (var proof = new EmulatedProof(aq, aq)) await proof.RunAsync();
             if (assemblies.Length > 0) await new WineSuite(directory, Path.Combine(built, "runner"), causesFile).RunAsync(assemblies);
         });
 
     private static void StartWine(string prefix, string dotnetRoot)
     {
         Environment.SetEnvironmentVariable("WINEPREFIX", prefix);
-        Environment.SetEnvironmentVariable("WINEDEBUG", "-all");
+        Environment.SetEnvironmentVariable("WINEDEBUG", "-all,err+sc");
         Environment.SetEnvironmentVariable("DOTNET_ROOT", $"Z:{dotnetRoot}");
         Environment.SetEnvironmentVariable("DOTNET_EnableWriteXorExecute", "0");
 
         // Wine crashes the runtime less often with fewer collections.
         Environment.SetEnvironmentVariable("DOTNET_GCgen0size", "0x10000000");
 
-        // The server and its services must not inherit a pipe, because they would keep it open. The override keeps Wine from offering Mono.
+        // The override keeps Wine from offering Mono. Its service manager works only from the second start on.
         Directory.CreateDirectory(prefix);
-        SmallDisk.Run("sh", "-c", "{ wineserver -p && WINEDLLOVERRIDES='mscoree=;mshtml=' wine wineboot -i; } >/dev/null 2>&1");
+        RunSilently("WINEDLLOVERRIDES='mscoree=;mshtml=' wine wineboot -i && wineserver -w");
+        RunSilently("wineserver -p && wine wineboot");
+
+        // The server and its services must not inherit a pipe, because they would keep it open.
+        static void RunSilently(string commands) => SmallDisk.Run("sh", "-c", $"{{ {commands}; }} >/dev/null 2>&1");
     }
 
     private static Task<int> RunAsync(string[] args, string directory, Func<Task> prove, bool keepsUser = false) => Sandbox.RunAsync(

@@ -9,7 +9,7 @@ internal sealed class WindowsChecks(Launcher aq)
     private const string Endpoint = "127.0.0.1:32111";
     private const string Service = "actorquorum";
 
-    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
 
     private readonly Launcher _wine = aq with { Command = ["wine"] };
 

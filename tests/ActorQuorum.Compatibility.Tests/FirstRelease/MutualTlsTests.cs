@@ -37,7 +37,7 @@ public sealed class MutualTlsTests(RunningNodes nodes)
         await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
         {
             TargetHost = "127.0.0.1",
-            ClientCertificates = [certificate],
+            ClientCertificates = [X509CertificateLoader.LoadPkcs12FromFile($"{folder}/n1.pfx", "secret")],
             RemoteCertificateValidationCallback = (_, presented, _, _) => certificate.Equals(presented),
         }).InTime();
         tls.IsEncrypted.ShouldBeTrue();

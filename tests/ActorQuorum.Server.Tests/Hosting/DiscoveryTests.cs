@@ -102,7 +102,7 @@ public sealed class DiscoveryTests
     [InlineData("https://[::1]:5001", null, "https://[::1]:5001/")]
     public void A_replica_never_registers_a_wildcard(string listening, string? host, string? expected)
     {
-        var socket = $"http://unix:{Path.GetFullPath("shop.sock").Replace('\\', '/')}";
+        var socket = $"http://unix:/{(OperatingSystem.IsWindows() ? "c:/" : "")}run/shop.sock";
         var address = OwnAddresses.Select(new() { Host = host }, [listening, socket]).ShouldHaveSingleItem();
 
         if (expected is not null) address.AbsoluteUri.ShouldBe(expected);

@@ -55,8 +55,7 @@ internal sealed class TlsServerRig : IAsyncDisposable
     public SslClientAuthenticationOptions CreateClientOptions(X509Certificate2? clientCertificate = null) => new()
     {
         CertificateChainPolicy = CertificateFile.CreatePolicy([Authority.Certificate]),
-        ClientCertificateContext =
-            clientCertificate is null ? null : SslStreamCertificateContext.Create(clientCertificate, null, offline: true),
+        ClientCertificateContext = clientCertificate?.ToContext(),
     };
 
     public WireClient Grpc(X509Certificate2? clientCertificate = null) => new(Server.Address, CreateClientOptions(clientCertificate));

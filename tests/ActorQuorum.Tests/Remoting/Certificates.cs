@@ -23,7 +23,7 @@ internal sealed class Certificates : IDisposable
 
     public string Settings(X509Certificate2 authority, X509Certificate2 certificate, X509Certificate2? signer = null)
     {
-        var pfx = Path.Combine(_directory.FullName, $"{Guid.NewGuid():N}.pfx");
+        var pfx = Path.Combine(_directory.FullName, $"{Guid.NewGuid():N}.pfx").Replace('\\', '/');
         var crt = Path.ChangeExtension(pfx, ".crt");
         var chain = new X509Certificate2Collection(certificate);
         if (signer is not null) chain.Insert(0, X509CertificateLoader.LoadCertificate(signer.RawData));

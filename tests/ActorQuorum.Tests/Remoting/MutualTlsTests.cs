@@ -183,7 +183,7 @@ public sealed class MutualTlsTests : IDisposable
         var options = new SslClientAuthenticationOptions
         {
             TargetHost = "127.0.0.1",
-            ClientCertificateContext = certificate is null ? null : SslStreamCertificateContext.Create(certificate, null, offline: true),
+            ClientCertificateContext = certificate?.ToContext(),
         };
         var error = await Record.ExceptionAsync(async () =>
         {

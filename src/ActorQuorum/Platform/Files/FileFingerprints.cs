@@ -15,7 +15,7 @@ internal sealed class FileFingerprints(IFileSystem files)
     {
         try
         {
-            using var file = files.OpenRead(path);
+            using var file = files.OpenReadAtOnce(path);
             if (file.Length < minLength) return FileChange.Truncated;
             var isKnown = _heads.TryGetValue(path, out var known);
             Span<byte> head = stackalloc byte[isKnown ? known.Length : (int)Math.Min(minLength, HeadBytes)];

@@ -12,7 +12,7 @@ internal static class HintFile
     {
         try
         {
-            using var file = files.OpenRead(path);
+            using var file = files.OpenReadAtOnce(path);
             var bytes = new byte[Math.Min(file.Length, MaxBytes)];
             return Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes));
         }

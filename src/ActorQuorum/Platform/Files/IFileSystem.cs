@@ -27,6 +27,9 @@ internal interface IFileSystem
     /// <exception cref="FileNotFoundException">The file is missing.</exception>
     IFile OpenRead(string path);
 
+    /// <summary>Like <see cref="OpenRead"/>, but fails instead of waiting if another program has the file to itself.</summary>
+    IFile OpenReadAtOnce(string path) => OpenRead(path);
+
     /// <summary>
     /// Renames a file within its directory, overwriting the target if it exists. Durable only after <see cref="FlushDirectory"/>.
     /// </summary>

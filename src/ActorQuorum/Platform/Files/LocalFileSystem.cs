@@ -24,6 +24,8 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public IFile OpenRead(string path) => OpenWhenFree(path, () => LocalFile.OpenRead(path));
 
+    public IFile OpenReadAtOnce(string path) => LocalFile.OpenRead(path);
+
     public void Rename(string from, string to) => HeldFiles.Wait(to, () => TryRename(from, to), Thread.Sleep);
 
     public bool TryRename(string from, string to)

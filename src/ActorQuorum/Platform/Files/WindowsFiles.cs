@@ -15,7 +15,7 @@ internal static partial class WindowsFiles
 
     private const uint ReplaceExisting = 1;
     private const uint WriteThrough = 8;
-    private const uint AppendData = 4;
+    private const uint GenericWrite = 0x40000000;
     private const uint BackupSemantics = 0x02000000;
 
     /// <summary>Whether a call failed because the file is open or mapped elsewhere.</summary>
@@ -48,13 +48,13 @@ internal static partial class WindowsFiles
     }
 
     /// <summary>
-    /// Flushes a directory, if its file system can. A failure is no error, because nothing depends on it: renames are written through, and
-    /// flushing a new file also flushes its name.
+    /// Flushes a directory, if its file system can. Not all can, so a failure is ignored. A node then relies on NTFS, which stores the
+    /// changes of names in their order, at the latest with the next rename or the flush of a new file.
     /// </summary>
     public static void FlushDirectory(string directory)
     {
         using var handle = CreateFile(
-            Extend(directory), AppendData, FileShare.ReadWrite | FileShare.Delete, 0, FileMode.Open, BackupSemantics, 0);
+            Extend(directory), GenericWrite, FileShare.ReadWrite | FileShare.Delete, 0, FileMode.Open, BackupSemantics, 0);
         if (!handle.IsInvalid) _ = FlushFileBuffers(handle);
     }
 
