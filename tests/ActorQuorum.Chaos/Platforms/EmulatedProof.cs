@@ -64,8 +64,11 @@ internal sealed class EmulatedProof : IDisposable
         async Task WaitAsync()
         {
             var clock = Stopwatch.StartNew();
-            while (goals.Count(goal => _cluster.CountReplaced(goal.Key.Extension, goal.Key.Member) < goal.Value) > 0)
+            while (true)
             {
+                // Every goal is checked each time, because a file only counts as replaced if it was seen before.
+                var missed = goals.Where(goal => _cluster.CountReplaced(goal.Key.Extension, goal.Key.Member) < goal.Value).ToList();
+                if (missed.Count == 0) return;
                 if (clock.Elapsed > s_maxStep) throw new BrokenPromiseException($"too few files were replaced in this step: {step}");
                 await Task.Delay(100);
             }

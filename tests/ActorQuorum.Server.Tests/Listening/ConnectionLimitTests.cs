@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Listening;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;

@@ -20,13 +20,12 @@ public sealed class OtherSystemTests : IDisposable
     public void Every_kind_of_Windows_path_has_an_extended_form(string path, string extended) =>
         WindowsFiles.ToExtendedPath(path).ShouldBe(extended);
 
-    [SkippableTheory]
-    [InlineData("")]
-    [InlineData(@"\\?\")]
-    [InlineData(@"\\.\")]
-    public void A_long_Windows_path_can_be_measured_and_its_files_renamed(string prefix)
+    public static TheoryData<string> PathPrefixes => OperatingSystem.IsWindows() ? ["", @"\\?\", @"\\.\"] : [""];
+
+    [Theory]
+    [MemberData(nameof(PathPrefixes))]
+    public void A_long_path_can_be_measured_and_its_files_renamed(string prefix)
     {
-        Skip.IfNot(OperatingSystem.IsWindows(), "Only Windows has such paths.");
         var directory = Path.Combine(prefix + _root, new string('a', 200), new string('b', 100));
         _files.CreateDirectory(directory);
 
@@ -36,20 +35,28 @@ public sealed class OtherSystemTests : IDisposable
         _files.GetFreeBytes(directory).ShouldBeGreaterThan(0);
     }
 
-    [SkippableFact]
-    public void A_file_that_another_program_reads_is_neither_deleted_nor_replaced_until_it_is_closed()
+    [Theory]
+    [InlineData("delete")]
+    [InlineData("replace")]
+    [InlineData("rename")]
+    public void Only_Windows_keeps_a_file_that_another_program_reads_until_it_is_closed(string change)
     {
-        Skip.IfNot(OperatingSystem.IsWindows(), "Only Windows protects open files.");
         var (held, other) = (Path.Combine(_root, "held"), Path.Combine(_root, "other"));
         File.WriteAllText(held, "");
         File.WriteAllText(other, "");
 
         using (File.OpenRead(held))
-            (_files.TryDelete(held), _files.TryRename(other, held), _files.TryRename(held, other)).ShouldBe((false, false, false));
+            TryChange().ShouldBe(!OperatingSystem.IsWindows());
 
-        _files.Rename(other, held);
-        _files.Delete(held);
-        _files.List(_root).ShouldBeEmpty();
+        if (OperatingSystem.IsWindows()) TryChange().ShouldBeTrue();
+        _files.List(_root).ShouldHaveSingleItem();
+
+        bool TryChange() => change switch
+        {
+            "delete" => _files.TryDelete(held),
+            "replace" => _files.TryRename(other, held),
+            _ => _files.TryRename(held, other),
+        };
     }
 
     [SkippableFact]
