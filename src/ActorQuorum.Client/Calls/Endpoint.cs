@@ -240,7 +240,7 @@ internal sealed class Endpoint : IDisposable
         {
             socket.Dispose();
             throw new NotConnectedException(
-                e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message, e,
+                e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message.TrimEnd('.'), e,
                 isTlsError: e.InnerException is AuthenticationException);
         }
     }

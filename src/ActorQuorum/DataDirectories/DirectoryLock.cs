@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform.Files;
@@ -13,8 +14,8 @@ internal static class DirectoryLock
 
     public static IDisposable Acquire(IFileSystem files, string path)
     {
-        IDisposable directoryLock = files.TryLock(Path.Combine(path, LockName)) ?? throw new DataDirectoryException(
-            $"The data directory {path} is in use by another process{DescribeHolder(files, path)}. "
+        IDisposable directoryLock = TryLock(files, path) ?? throw new DataDirectoryException(
+            $"The data directory {path} is in use by another process{(ReadHolder(files, path) is { } id ? $" (PID {id})" : "")}. "
             + "Stop that process first, or give this node its own directory.") { IsInUse = true };
         try
         {
@@ -25,6 +26,35 @@ internal static class DirectoryLock
         {
             directoryLock.Dispose();
             throw;
+        }
+    }
+
+    /// <summary>On Windows, any program that has the file open prevents the lock. So this waits, unless the last holder runs.</summary>
+    private static IDisposable? TryLock(IFileSystem files, string path)
+    {
+        string lockPath = Path.Combine(path, LockName);
+        IDisposable? directoryLock = files.TryLock(lockPath);
+        if (directoryLock is null && OperatingSystem.IsWindows() && files is LocalFileSystem)
+            HeldFiles.Wait(lockPath, IsDecided, files.Pause);
+        return directoryLock;
+
+        bool IsDecided()
+        {
+            directoryLock = files.TryLock(lockPath);
+            return directoryLock is not null || (ReadHolder(files, path) is { } id && IsRunning(id));
+        }
+    }
+
+    private static bool IsRunning(int processId)
+    {
+        try
+        {
+            using var process = Process.GetProcessById(processId);
+            return true;
+        }
+        catch (ArgumentException)
+        {
+            return false;
         }
     }
 
@@ -40,18 +70,18 @@ internal static class DirectoryLock
         file.Append(Encoding.ASCII.GetBytes(number.PadRight(HolderBytes - 1) + '\n'));
     }
 
-    private static string DescribeHolder(IFileSystem files, string path)
+    private static int? ReadHolder(IFileSystem files, string path)
     {
         try
         {
             using IFile file = files.OpenRead(Path.Combine(path, HolderName));
             byte[] bytes = new byte[HolderBytes];
             string text = Encoding.ASCII.GetString(bytes, 0, file.Read(0, bytes)).Trim();
-            return text.Length == 0 || text.Any(digit => !char.IsAsciiDigit(digit)) ? "" : $" (PID {text})";
+            return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int id) ? id : null;
         }
         catch (IOException)
         {
-            return "";
+            return null;
         }
     }
 }

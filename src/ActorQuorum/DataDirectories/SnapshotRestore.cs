@@ -143,8 +143,15 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
 
         public void Lock()
         {
-            _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
-            RestoreMark.Create(files, options.DataDirectory);
+            try
+            {
+                _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
+                RestoreMark.Create(files, options.DataDirectory);
+            }
+            catch (DiskFullException full)
+            {
+                throw DataDirectoryReset.DiskIsFull(options.DataDirectory, full);
+            }
         }
 
         public BackupFile Read(IFile snapshot, string path)

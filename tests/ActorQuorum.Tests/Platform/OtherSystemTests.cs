@@ -20,6 +20,21 @@ public sealed class OtherSystemTests : IDisposable
     public void Every_kind_of_Windows_path_has_an_extended_form(string path, string extended) =>
         WindowsFiles.ToExtendedPath(path).ShouldBe(extended);
 
+    [Theory]
+    [InlineData(@"C:\Sévigné 中文\console.snap", null)]
+    [InlineData(@"\\?\UNC\server\share\nul", null)]
+    [InlineData(@"\\.\C:\data", null)]
+    [InlineData("b 12:30.snap", "contains :")]
+    [InlineData(@"C:\new data""", "remove the backslash")]
+    [InlineData(@"\\?\C:\ext/sub", "use backslashes")]
+    [InlineData(@"C:\x\nul", "contains nul")]
+    [InlineData("data/Con.snap", "contains Con.snap")]
+    public void A_name_that_is_no_file_on_Windows_is_explained(string path, string? problem)
+    {
+        if (problem is null) WindowsNames.FindProblem(path).ShouldBeNull();
+        else WindowsNames.FindProblem(path).ShouldNotBeNull().ShouldContain(problem);
+    }
+
     public static TheoryData<string> PathPrefixes => OperatingSystem.IsWindows() ? ["", @"\\?\", @"\\.\"] : [""];
 
     [Theory]

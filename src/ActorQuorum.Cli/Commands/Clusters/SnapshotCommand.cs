@@ -39,7 +39,7 @@ internal static class SnapshotCommand
         {
             using var etcd = client.Connect(parsed);
             var path = parsed.GetRequiredValue(file);
-            if (File.Exists(path)) throw new CommandFailedException(ExitCode.Usage, $"{path} already exists. Choose a new file.");
+            NewFile.Check(path);
             try
             {
                 var summary = await SnapshotDownload.SaveAsync(etcd.Endpoints, path, client.Timeout(parsed), stop);

@@ -41,7 +41,7 @@ internal static class SnapshotExportCommand
     private static int Export(string source, string path, string[] users)
     {
         var scratch = $"{path}.part";
-        if (Path.Exists(path)) throw new CommandFailedException(ExitCode.Usage, $"{path} already exists. Choose a new file.");
+        NewFile.Check(path, createsFolder: true);
         using var file = SnapshotSummary.Open(source);
         if (BoltHeader.IsPresent(file)) throw new CommandFailedException(ExitCode.Usage, $"{source} is already a snapshot of etcd.");
         Dictionary<string, string> passwords = [];

@@ -100,6 +100,8 @@ internal sealed class SnapshotRestoreCommand
     {
         var (path, configured) = (parsed.GetRequiredValue(_file), LoadOptions(parsed));
         var options = parsed.GetValue(_directory) is { Length: > 0 } directory ? configured with { DataDirectory = directory } : configured;
+        if (OperatingSystem.IsWindows() && WindowsNames.FindProblem(options.DataDirectory) is { } problem)
+            throw new CommandFailedException(ExitCode.Usage, $"{options.DataDirectory} {problem}.");
         var change = new RevisionChange(parsed.GetValue(_bump), parsed.GetValue(_markCompacted));
         if (change.Bump is < 0 or > RevisionChange.MaxBump)
             throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
@@ -179,6 +181,10 @@ internal sealed class SnapshotRestoreCommand
             """);
     }
 
-    private static void PrintOrigin(NodeOptions options, SnapshotHeader head) => Print(
-        $"Restored {options.Name} to {options.DataDirectory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.");
+    private static void PrintOrigin(NodeOptions options, SnapshotHeader head)
+    {
+        // A service starts in another folder than the command, so a relative path can mislead.
+        var directory = Path.GetFullPath(options.DataDirectory);
+        Print($"Restored {options.Name} to {directory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.");
+    }
 }

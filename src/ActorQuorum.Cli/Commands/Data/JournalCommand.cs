@@ -63,8 +63,7 @@ internal static class JournalCommand
         return WithAction(command, OutputFormat.Simple, async (parsed, journal) =>
         {
             var (path, count) = (parsed.GetRequiredValue(file), 0L);
-            if (path.Length == 0 || Path.Exists(path))
-                throw new CommandFailedException(ExitCode.Usage, path is "" ? "FILE is empty." : $"{path} already exists. Choose another.");
+            NewFile.Check(path);
             try
             {
                 using var output = new WholeFile(path, $"{path}.{Environment.ProcessId}.part");

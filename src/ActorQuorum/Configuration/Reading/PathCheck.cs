@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Configuration.Reading;
 
@@ -20,6 +21,7 @@ internal static partial class PathCheck
         _ when Variable().IsMatch(path) =>
             $"is \"{path}\", but variables are not expanded in a string: write the full path, or in HOCON ${{HOME}}\"/data\".",
         _ when path != path.Trim() => $"is \"{path}\", which starts or ends with a space: remove the space.",
+        _ when OperatingSystem.IsWindows() && WindowsNames.FindProblem(path) is { } problem => $"is \"{path}\", which {problem}.",
         _ => null,
     };
 
