@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Lanes;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport;
@@ -11,12 +13,19 @@ namespace ActorQuorum.Remoting;
 #pragma warning disable CA1852 // A test derives from it.
 internal class InMemoryTransport : Akka.Remote.Transport.Transport
 {
-    private static readonly ConcurrentDictionary<Address, IAssociationEventListener> s_listeners = new();
+    private static readonly ConcurrentDictionary<Address, InMemoryTransport> s_listening = new();
+    private readonly PeerLanes _lanes;
     private Address? _address;
     private Task<IAssociationEventListener>? _listener;
 
-    public InMemoryTransport(ActorSystem system, Config config) =>
-        (System, Config, SchemeIdentifier, MaximumPayloadBytes) = (system, config, config.GetString("network"), int.MaxValue);
+    public InMemoryTransport(ActorSystem system, Config config)
+    {
+        System = system;
+        Config = config;
+        SchemeIdentifier = config.GetString("network");
+        MaximumPayloadBytes = int.MaxValue;
+        _lanes = PeerLanes.Enable(system, GetType());
+    }
 
     public override Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
@@ -28,40 +37,76 @@ internal class InMemoryTransport : Akka.Remote.Transport.Transport
 
         // Registers the listener synchronously, because a shutdown may follow immediately.
         _ = _listener.ContinueWith(
-            task => s_listeners[address] = task.Result,
+            _ => s_listening[address] = this,
             CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         return Task.FromResult((address, listener));
     }
 
     public override Task<AssociationHandle> Associate(Address remoteAddress)
     {
-        if (!s_listeners.TryGetValue(remoteAddress, out var listener))
+        if (!s_listening.TryGetValue(remoteAddress, out var remote))
             return Task.FromException<AssociationHandle>(new InvalidAssociationException($"no node is listening at {remoteAddress}"));
-        var (here, there) = (new Connection(_address!, remoteAddress), new Connection(remoteAddress, _address!));
+        var (here, there) = (new Connection(this, remoteAddress), new Connection(remote, _address!));
         (here.OtherEnd, there.OtherEnd) = (there, here);
-        listener.Notify(new InboundAssociation(there));
+        remote._listener!.Result.Notify(new InboundAssociation(there));
         return Task.FromResult<AssociationHandle>(here);
     }
 
-    public override Task<bool> Shutdown() =>
-        Task.FromResult(_listener is { IsCompletedSuccessfully: true, Result: var own } && s_listeners.TryRemove(new(_address!, own)));
+    public override Task<bool> Shutdown() => Task.FromResult(_address is not null && s_listening.TryRemove(new(_address, this)));
 
     public override bool IsResponsibleFor(Address remote) => true;
 
-    private sealed class Connection(Address local, Address remote) : AssociationHandle(local, remote)
+    /// <summary>Called for each frame that this node sends.</summary>
+    protected virtual void OnSent(int sizeBytes)
     {
+    }
+
+    private sealed class Connection(InMemoryTransport transport, Address remote)
+        : AssociationHandle(transport._address, remote), ILaneConnection
+    {
+        private volatile bool _isClosed;
+
         public Connection? OtherEnd { get; set; }
 
         // Returns false until the other end has a reader. Akka.Remote tries again.
-        public override bool Write(ByteString payload) => OtherEnd!.Notify(new InboundPayload(payload));
+        public override bool Write(ByteString payload)
+        {
+            if (!Send(payload.Memory)) return false;
+            if (transport._lanes.AreEnabled) OutboundLane.OnWritten(this, payload.Memory);
+            return true;
+        }
+
+        public bool TryWrite(in RemoteFrame frame)
+        {
+            if (_isClosed) return false;
+            var buffer = BufferPool.Rent(frame.SizeBytes);
+            frame.WriteTo(buffer.AsSpan(0, frame.SizeBytes));
+            var wasSent = Send(buffer.AsMemory(0, frame.SizeBytes));
+            BufferPool.Return(buffer);
+            return wasSent;
+        }
 
         [Obsolete("Akka.Remote marks this method as obsolete, but still calls it.")]
-        public override void Disassociate() => OtherEnd!.Notify(new Disassociated(DisassociateInfo.Unknown));
+        public override void Disassociate()
+        {
+            _isClosed = true;
+            OtherEnd!._isClosed = true;
+            OtherEnd.Notify(new Disassociated(DisassociateInfo.Unknown));
+        }
 
         // Use reference equality, because two connections can have the same addresses.
         public override bool Equals(object? obj) => ReferenceEquals(this, obj);
 
         public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);
+
+        private bool Send(ReadOnlyMemory<byte> frame)
+        {
+            transport.OnSent(frame.Length);
+            return OtherEnd!.Receive(frame);
+        }
+
+        private bool Receive(ReadOnlyMemory<byte> frame) =>
+            (!_isClosed && transport._lanes.TryDeliver(frame)) || Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
 
         private bool Notify(IHandleEvent handleEvent)
         {

@@ -1,13 +1,19 @@
+using System.Text;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 
 namespace ActorQuorum.Remoting;
 
 /// <summary>The entry point for messages from other nodes. Refuses all messages unless it is open.</summary>
-internal sealed class InboundPeers : IExtension
+internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
 {
     /// <summary>The headers that were decoded last. Each member repeats the same two.</summary>
     private readonly KnownHeader?[] _headers = new KnownHeader[16];
+
+    /// <summary>The node's actors, by their path after the address. Other members may dial this node by any name.</summary>
+    private volatile (byte[] Path, IActorRef Actor)[] _receivers = [];
 
     private uint _nextHeader;
     private volatile RemotePeers? _peers;
@@ -17,14 +23,28 @@ internal sealed class InboundPeers : IExtension
 
     public long RefusedCount => Interlocked.Read(ref _refused);
 
-    public void Open(RemotePeers peers) => _peers = peers;
+    public void Open(RemotePeers peers)
+    {
+        _receivers =
+        [
+            .. PeerRouting.Receivers
+                .Select(name => (Path: Encoding.UTF8.GetBytes($"/user/{name}"), Actor: (IActorRef)system.Guardian.GetChild([name])))
+                .Where(receiver => receiver.Actor is ActorRefWithCell),
+        ];
+        _peers = peers;
+        PeerLanes.Get(system).Receiver = TryDeliver;
+    }
 
     public void Close() => _peers = null;
 
     /// <summary>Decodes and checks a message.</summary>
+    /// <param name="kind">The manifest.</param>
+    /// <param name="bytes">The header and the message.</param>
+    /// <param name="isBorrowed">Whether the bytes may change after this call.</param>
     /// <returns>The message for the receiving actor, or <see cref="RefusedMessage"/> if a check failed.</returns>
-    public object Receive(string kind, ReadOnlyMemory<byte> bytes)
+    public object Receive(string kind, ReadOnlyMemory<byte> bytes, bool isBorrowed = false)
     {
+        MemoryBudget.RecordMessage(bytes.Length);
         if (_peers is { } peers)
         {
             MessageHeader header = default;
@@ -34,6 +54,7 @@ internal sealed class InboundPeers : IExtension
                 if (peers.Accept(header))
                 {
                     peers.GetTraffic(header.From)?.RecordReceived(bytes.Length);
+                    if (isBorrowed && MessageEncoding.KeepsBody(kind)) body = body.ToArray();
                     var message = MessageEncoding.Decode(kind, header, body);
                     return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }
@@ -47,6 +68,24 @@ internal sealed class InboundPeers : IExtension
 
         Interlocked.Increment(ref _refused);
         return RefusedMessage.Instance;
+    }
+
+    private bool TryDeliver(ReceivedFrame frame)
+    {
+        if (FindReceiver(frame.Path.Span) is not { } receiver) return false;
+        var message = Receive(MessageEncoding.ReadManifest(frame.Manifest.Span), frame.Message, isBorrowed: true);
+        if (message is not RefusedMessage) receiver.Tell(message, ActorRefs.NoSender);
+        return true;
+    }
+
+    private IActorRef? FindReceiver(ReadOnlySpan<byte> path)
+    {
+        // The other two slashes follow the scheme.
+        if (path.Count((byte)'/') != 4) return null;
+        foreach (var receiver in _receivers)
+            if (path.EndsWith(receiver.Path))
+                return receiver.Actor;
+        return null;
     }
 
     private MessageHeader DecodeHeader(ReadOnlyMemory<byte> bytes, out ReadOnlyMemory<byte> body)
@@ -68,6 +107,6 @@ internal sealed class InboundPeers : IExtension
 
     private sealed class Provider : ExtensionIdProvider<InboundPeers>
     {
-        public override InboundPeers CreateExtension(ExtendedActorSystem system) => new();
+        public override InboundPeers CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

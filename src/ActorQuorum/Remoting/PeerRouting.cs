@@ -11,6 +11,8 @@ internal static class PeerRouting
     public const string Snapshots = "snapshots";
     public const string Node = "node";
 
+    public static IReadOnlyList<string> Receivers { get; } = [Election, Snapshots, Node];
+
     /// <summary>Returns the name of the actor below /user that handles a message.</summary>
     public static string ActorFor(PeerMessage message) => message switch
     {

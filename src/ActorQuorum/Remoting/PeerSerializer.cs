@@ -1,5 +1,5 @@
 using ActorQuorum.Platform;
-using ActorQuorum.Remoting.Sockets;
+using ActorQuorum.Remoting.Lanes;
 using Akka.Actor;
 using Akka.Serialization;
 
@@ -16,22 +16,14 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
     // Resolved lazily, because Akka creates serializers before extensions are available.
     private InboundPeers Inbound => field ??= InboundPeers.Get(system);
 
-    private MessageTickets Tickets => field ??= MessageTickets.Get(system);
-
     public override string Manifest(object o) => MessageEncoding.GetManifest(((PeerEnvelope)o).Message);
 
     public override byte[] ToBinary(object obj)
     {
-        var envelope = (PeerEnvelope)obj;
-        var message = MessageEncoding.Measure(envelope.Header, envelope.Message);
-        envelope.Traffic?.RecordSent(message.SizeBytes);
-        MemoryBudget.RecordMessage(message.SizeBytes);
-        return Tickets.Serialize(message);
+        var bytes = OutboundLane.Serialize((PeerEnvelope)obj);
+        MemoryBudget.RecordMessage(bytes.Length);
+        return bytes;
     }
 
-    public override object FromBinary(byte[] bytes, string manifest)
-    {
-        MemoryBudget.RecordMessage(bytes.Length);
-        return Inbound.Receive(manifest, Tickets.Redeem(bytes));
-    }
+    public override object FromBinary(byte[] bytes, string manifest) => Inbound.Receive(manifest, bytes);
 }

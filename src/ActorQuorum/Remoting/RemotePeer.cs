@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 
@@ -7,9 +8,9 @@ namespace ActorQuorum.Remoting;
 /// <summary>Another member and its connection state, which <see cref="RemotePeers"/> writes under a lock and reads lock-free.</summary>
 internal sealed class RemotePeer
 {
-    private readonly IActorRef _election;
-    private readonly IActorRef _snapshots;
-    private readonly IActorRef _node;
+    private readonly RemoteReceiver _election;
+    private readonly RemoteReceiver _snapshots;
+    private readonly RemoteReceiver _node;
     private readonly PeerOptions _self;
     private volatile Headers _headers;
     private volatile int _supportedLevel;
@@ -27,10 +28,11 @@ internal sealed class RemotePeer
 
         // These references do not contain the uid of a process, so they stay valid when the member restarts.
         var user = new RootActorPath(Address) / "user";
-        _election = system.Provider.ResolveActorRef((user / PeerRouting.Election).ToString());
-        _snapshots = system.Provider.ResolveActorRef((user / PeerRouting.Snapshots).ToString());
-        _node = system.Provider.ResolveActorRef((user / PeerRouting.Node).ToString());
+        _election = new(system.Provider.ResolveActorRef((user / PeerRouting.Election).ToString()));
+        _snapshots = new(system.Provider.ResolveActorRef((user / PeerRouting.Snapshots).ToString()));
+        _node = new(system.Provider.ResolveActorRef((user / PeerRouting.Node).ToString()));
         _headers = new(self.CreateHeader(id));
+        Lane = new(Address, Traffic);
         IsThisNode = Address.Equals(system.Provider.DefaultAddress);
     }
 
@@ -77,6 +79,8 @@ internal sealed class RemotePeer
 
     public PeerTraffic Traffic { get; } = new();
 
+    public OutboundLane Lane { get; }
+
     public void Tell(PeerMessage message)
     {
         var receiver = PeerRouting.ActorFor(message) switch
@@ -88,7 +92,7 @@ internal sealed class RemotePeer
         var headers = _headers;
         if (headers.ProtocolVersion != _self.ProtocolVersion) _headers = headers = new(_self.CreateHeader(Id));
         var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
-        receiver.Tell(new PeerEnvelope(header, message, Traffic), ActorRefs.NoSender);
+        Lane.Send(receiver, header, message);
     }
 
     /// <summary>A header, encoded with and without the sender's name and address.</summary>

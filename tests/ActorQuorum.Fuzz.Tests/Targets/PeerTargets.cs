@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Voting.Discovery;
@@ -50,7 +51,7 @@ internal static class PeerTargets
     { ExpectedExceptions = [typeof(MalformedMessageException)] };
 
     public static FuzzTarget Frames { get; } = new(
-        "peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], [12, 0, 0, 0, 10, 10, 18, 8, 18, 6, 10, 1, 9, 16, 0xBD, 0x37]],
+        "peer frames", [[2, 0, 0, 0, 1, 2, 3, 0, 0, 0, 1, 2, 3], CreateFrame()],
         static bytes =>
     {
         using var buffer = new FrameBuffer(new MemoryStream(bytes));
@@ -58,8 +59,8 @@ internal static class PeerTargets
         {
             if (!buffer.HasFirstFrame()) continue;
             for (var frames = buffer.TakeComplete(MaxFrameBytes); !frames.IsEmpty;)
-                if (FrameBuffer.Split(ref frames) is var frame && !RemoteFrame.FindMessage(frame).IsEmpty)
-                    RemoteFrame.CopyAround(frame, 200, new byte[RemoteFrame.GetSize(frame, 200)]);
+                if (RemoteFrame.TryRead(FrameBuffer.Split(ref frames), out var frame))
+                    MessageEncoding.ReadManifest(frame.Manifest.Span);
         }
     })
     { ExpectedExceptions = [typeof(IOException), typeof(FrameSizeException)] };
@@ -75,6 +76,13 @@ internal static class PeerTargets
         if (MembershipChange.TryDecode(bytes, out var change)) change!.Encode();
         if (SnapshotMetadata.TryDecode(bytes, out var metadata)) metadata.Encode();
     });
+
+    private static byte[] CreateFrame()
+    {
+        var buffer = new SendBuffer();
+        buffer.AppendFrame(new RemoteFrame([10, 1, 47], MessageEncoding.Measure(MessageEncoding.EncodeHeader(s_header), new Greeting())));
+        return buffer.GetSlice(0).ToArray();
+    }
 
     private static IEnumerable<byte[]> MessageSamples()
     {

@@ -10,8 +10,6 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
 using Akka.Event;
-using Akka.Remote.Transport;
-using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Costs;
 
@@ -146,29 +144,13 @@ internal static class CountedMachine
         public void CleanUp(IActorRef owner, IMessageQueue deadletters) => inner.CleanUp(owner, deadletters);
     }
 
-    /// <summary>Each member sends over the connections that it has opened, so only those are counted.</summary>
     private sealed class CountingTransport(ActorSystem system, Config config) : InMemoryTransport(system, config)
     {
-        public override async Task<AssociationHandle> Associate(Address remoteAddress) =>
-            new CountingConnection(await base.Associate(remoteAddress));
-    }
-
-    private sealed class CountingConnection : AssociationHandle
-    {
-        private readonly AssociationHandle _inner;
-
-        public CountingConnection(AssociationHandle inner)
-            : base(inner.LocalAddress, inner.RemoteAddress) => (_inner, ReadHandlerSource) = (inner, inner.ReadHandlerSource);
-
-        public override bool Write(ByteString payload)
+        protected override void OnSent(int sizeBytes)
         {
             s_peerMessages++;
-            s_peerBytes += payload.Length;
-            return _inner.Write(payload);
+            s_peerBytes += sizeBytes;
         }
-
-        [Obsolete("Akka.Remote calls it although it is marked as obsolete.")]
-        public override void Disassociate() => _inner.Disassociate();
     }
 
     /// <summary>Runs Akka's timers on <see cref="Time"/>.</summary>

@@ -1,6 +1,5 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
-using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Duties.Alarms;
@@ -40,7 +39,7 @@ internal sealed class HeapWatch : IDuty
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.UpkeepMemoryBytes)
             + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.Found.MaxBytes
             + _node.Store.DeferredTreeBytes;
-        var (nodes, othersBytes) = account.Report(this, heldBytes + MessageTickets.MaxHeldBytes);
+        var (nodes, othersBytes) = account.Report(this, heldBytes);
 
         // The node can fail on another thread during this tick.
         if (_lifetime.HasEnded) account.Remove(this);

@@ -23,6 +23,10 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     [ThreadStatic]
     private static EventLoop? s_woken;
 
+    /// <summary>What <see cref="RunAfterWork"/> has left for the end of the lending.</summary>
+    [ThreadStatic]
+    private static Queue<Action>? s_afterLending;
+
     private readonly ConcurrentQueue<IRunnable> _ready = new();
 
     // These two lists are accessed only from the loop.
@@ -43,6 +47,15 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
         var loop = s_woken;
         (s_isLent, s_woken) = (false, null);
         loop?.Run(maxPasses: hasTime ? 1 : 0);
+        while (s_afterLending?.TryDequeue(out var action) == true) action();
+    }
+
+    /// <summary>Runs an action after the actors that this thread is running or is about to run. Without any, it runs at once.</summary>
+    public static void RunAfterWork(Action action)
+    {
+        if (s_current is { } loop) loop.AfterPass(action);
+        else if (s_isLent) (s_afterLending ??= new()).Enqueue(action);
+        else action();
     }
 
     public void Execute(IRunnable work)
@@ -87,22 +100,22 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
         while (runs < RunsPerPass && _ready.TryDequeue(out var work))
         {
             runs++;
-            RunGuarded(work);
+            RunGuarded(work, static work => work.Run());
             if (time.GetElapsedTime(startedAt) >= s_timePerPass) break;
         }
 
         if (_afterPass.Count == 0) return runs > 0;
         (_afterPass, _afterPassSpare) = (_afterPassSpare, _afterPass);
-        foreach (var action in _afterPassSpare) RunGuarded(new ActionRunnable(action));
+        foreach (var action in _afterPassSpare) RunGuarded(action, static action => action());
         _afterPassSpare.Clear();
         return true;
     }
 
-    private void RunGuarded(IRunnable work)
+    private void RunGuarded<T>(T work, Action<T> run)
     {
         try
         {
-            work.Run();
+            run(work);
         }
 #pragma warning disable CA1031 // All actors of the node share this loop, so an exception must not stop it.
         catch (Exception cause)

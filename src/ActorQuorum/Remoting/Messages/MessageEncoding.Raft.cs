@@ -14,12 +14,6 @@ internal static partial class MessageEncoding
         var (group, term) = ((uint)message.Group, (ulong)message.Term);
         return message switch
         {
-            AppendEntriesReply m => new Wire.AppendEntriesReply
-            {
-                Group = group, Term = term, IsSuccess = m.IsSuccess, MatchIndex = (ulong)m.MatchIndex, HintIndex = (ulong)m.HintIndex,
-                HintTerm = (ulong)m.HintTerm, CanVote = m.CanVote, Session = (ulong)m.Session,
-            },
-            Heartbeat m => ToWire(m),
             HeartbeatReply m => new Wire.HeartbeatReply
             {
                 Group = group, Term = term, Round = (ulong)m.Round, CanVote = m.CanVote, Session = (ulong)m.Session,
@@ -40,17 +34,6 @@ internal static partial class MessageEncoding
         };
     }
 
-    private static Wire.Heartbeat ToWire(Heartbeat m)
-    {
-        var wire = new Wire.Heartbeat
-        {
-            Group = (uint)m.Group, Term = (ulong)m.Term, CommitIndex = (ulong)m.CommitIndex, Round = (ulong)m.Round,
-            Session = (ulong)m.Session, Founding = m.Founding, CommitTerm = (ulong)m.CommitTerm, KnownIncarnation = m.KnownIncarnation,
-        };
-        if (m.Priority != Candidacy.DefaultPriority) wire.Priority = (uint)m.Priority;
-        return wire;
-    }
-
     private static Wire.Candidacy ToWire(Candidacy candidacy) => new()
     {
         Priority = (uint)candidacy.Priority, IsFit = candidacy.IsFit, Reaches = { candidacy.Reaches.Select(member => member.Value) },
@@ -65,23 +48,6 @@ internal static partial class MessageEncoding
         Contact = introduction.Contact is { } contact
             ? new Wire.MemberContact { Name = contact.Name, Peer = contact.PeerAddress, Client = contact.ClientAddress }
             : null,
-    };
-
-    private static AppendEntriesReply FromWire(Wire.AppendEntriesReply m, in MessageHeader header) => new(
-        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
-        m.IsSuccess, Number(m.MatchIndex), Number(m.HintIndex), Number(m.HintTerm), m.CanVote)
-    {
-        Session = Number(m.Session),
-    };
-
-    private static Heartbeat FromWire(Wire.Heartbeat m, in MessageHeader header) => new(
-        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.CommitIndex), Number(m.Round))
-    {
-        Session = Number(m.Session),
-        Founding = m.Founding,
-        CommitTerm = Number(m.CommitTerm),
-        KnownIncarnation = m.KnownIncarnation,
-        Priority = m.HasPriority ? ToPriority(m.Priority) : Candidacy.DefaultPriority,
     };
 
     private static HeartbeatReply FromWire(Wire.HeartbeatReply m, in MessageHeader header) => new(
@@ -99,7 +65,7 @@ internal static partial class MessageEncoding
     }
 
     /// <summary>Accepts a priority above this release's range, because a later release may allow it.</summary>
-    private static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
+    public static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
 
     /// <summary>Ignores a kind of trouble that only a later release knows.</summary>
     private static MemberTrouble ToTrouble(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;

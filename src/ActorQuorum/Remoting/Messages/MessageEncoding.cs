@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
@@ -24,6 +25,8 @@ internal static partial class MessageEncoding
 
     /// <summary>The timeout of a forwarded request is clamped to this value.</summary>
     public static readonly TimeSpan TimeoutLimit = TimeSpan.FromDays(1);
+
+    private static readonly string[] s_frequentKinds = ["AE", "AR", "HB", "HR", "FW", "FR", "RB"];
 
     /// <summary>Returns a message's manifest, a two-letter code for its kind.</summary>
     /// <exception cref="ArgumentException">This kind of message cannot be sent.</exception>
@@ -64,6 +67,18 @@ internal static partial class MessageEncoding
         Greeting => "HI",
         _ => throw Unsendable(message),
     };
+
+    /// <summary>Returns the manifest as text. The kinds of message that every request needs are not allocated.</summary>
+    public static string ReadManifest(ReadOnlySpan<byte> manifest)
+    {
+        foreach (var kind in s_frequentKinds)
+            if (Ascii.Equals(manifest, kind))
+                return kind;
+        return manifest.Length == 2 ? Encoding.ASCII.GetString(manifest) : "";
+    }
+
+    /// <summary>Whether a decoded message of this kind refers to the bytes of its body.</summary>
+    public static bool KeepsBody(string kind) => kind == "AE";
 
     /// <summary>Encodes a header. The result can be reused for all messages to the same receiver.</summary>
     public static byte[] EncodeHeader(in MessageHeader header)
@@ -141,8 +156,8 @@ internal static partial class MessageEncoding
 
     private static PeerMessage DecodeGenerated(string kind, in MessageHeader header, ReadOnlySpan<byte> body) => kind switch
     {
-        "AR" => new Consensus(FromWire(Parse(Wire.AppendEntriesReply.Parser, body), header)),
-        "HB" => new Consensus(FromWire(Parse(Wire.Heartbeat.Parser, body), header)),
+        "AR" => new Consensus(ProgressEncoding.ReadReply(header, body)),
+        "HB" => new Consensus(ProgressEncoding.ReadHeartbeat(header, body)),
         "HR" => new Consensus(FromWire(Parse(Wire.HeartbeatReply.Parser, body), header)),
         "RV" => new Consensus(FromWire(Parse(Wire.RequestVote.Parser, body), header)),
         "VR" => new Consensus(FromWire(Parse(Wire.RequestVoteReply.Parser, body), header)),
@@ -174,10 +189,12 @@ internal static partial class MessageEncoding
         _ => throw new MalformedMessageException("its kind is unknown; run the same release on all members"),
     };
 
-    /// <summary>Returns the size of the fields that <see cref="BatchEncoding"/> writes.</summary>
+    /// <summary>Returns the size of the fields that are written without generated classes.</summary>
     private static long GetDirectSize(PeerMessage message) => message switch
     {
         Consensus(AppendEntries append) => BatchEncoding.GetSize(append),
+        Consensus(AppendEntriesReply reply) => ProgressEncoding.GetSize(reply),
+        Consensus(Heartbeat heartbeat) => ProgressEncoding.GetSize(heartbeat),
         Forward forward => BatchEncoding.GetSize(forward),
         RequestBatch batch => batch.Forwards.Sum(forward => WireWriter.LengthFieldSize(BatchEncoding.GetSize(forward))),
         _ => 0,
@@ -186,7 +203,7 @@ internal static partial class MessageEncoding
     /// <summary>Returns the other fields, if there are any.</summary>
     private static IMessage? ToWire(PeerMessage message) => message switch
     {
-        Consensus(AppendEntries) or Forward or RequestBatch { Replies.IsEmpty: true } => null,
+        Consensus(AppendEntries or AppendEntriesReply or Heartbeat) or Forward or RequestBatch { Replies.IsEmpty: true } => null,
         Consensus(var raft) => ToWire(raft),
         ForwardReply reply => ToWire(reply),
         RequestBatch batch => new Wire.RequestBatch { Replies = { batch.Replies.Select(ToWire) } },

@@ -7,7 +7,7 @@ namespace ActorQuorum.Remoting.Messages;
 /// <summary>A message whose encoded size is known, so that it can be written straight into its frame.</summary>
 /// <param name="Header">The encoded header.</param>
 /// <param name="Message">The message.</param>
-/// <param name="Generated">The fields that <see cref="BatchEncoding"/> does not write, or null.</param>
+/// <param name="Generated">The fields that a generated class writes, or null.</param>
 /// <param name="SizeBytes">The size with the header.</param>
 internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMessage Message, IMessage? Generated, int SizeBytes)
 {
@@ -23,6 +23,8 @@ internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMe
         var writer = new WireWriter(bytes);
         writer.Raw(Header.Span);
         if (Message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append);
+        if (Message is Consensus(AppendEntriesReply reply)) ProgressEncoding.Write(ref writer, reply);
+        if (Message is Consensus(Heartbeat heartbeat)) ProgressEncoding.Write(ref writer, heartbeat);
         if (Message is Forward single) BatchEncoding.Write(ref writer, single);
         foreach (var forward in (Message as RequestBatch)?.Forwards ?? [])
         {

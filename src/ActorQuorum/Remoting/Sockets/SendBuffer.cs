@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Lanes;
 
 namespace ActorQuorum.Remoting.Sockets;
 
@@ -21,11 +23,26 @@ internal sealed class SendBuffer
 
     public void AppendFrame(ReadOnlySpan<byte> payload)
     {
-        Span<byte> prefix = stackalloc byte[FrameBuffer.PrefixBytes];
-        BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)payload.Length);
-        Append(prefix);
+        BeginFrame(payload.Length);
         Append(payload);
-        Frames++;
+    }
+
+    public void AppendFrame(in RemoteFrame frame)
+    {
+        var sizeBytes = frame.SizeBytes;
+        BeginFrame(sizeBytes);
+        var room = GetRoom();
+        if (sizeBytes <= room.Length)
+        {
+            frame.WriteTo(room[..sizeBytes]);
+            Count += sizeBytes;
+            return;
+        }
+
+        var whole = BufferPool.Rent(sizeBytes);
+        frame.WriteTo(whole.AsSpan(0, sizeBytes));
+        Append(whole.AsSpan(0, sizeBytes));
+        BufferPool.Return(whole);
     }
 
     /// <summary>Removes the bytes, and returns all slices but the first to the pool.</summary>
@@ -43,14 +60,29 @@ internal sealed class SendBuffer
         }
     }
 
+    private void BeginFrame(int sizeBytes)
+    {
+        Span<byte> prefix = stackalloc byte[FrameBuffer.PrefixBytes];
+        BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)sizeBytes);
+        Append(prefix);
+        Frames++;
+    }
+
+    /// <summary>Returns the free part of the current slice. It is never empty.</summary>
+    private Span<byte> GetRoom()
+    {
+        var (number, offset) = Math.DivRem(Count, SliceBytes);
+        if (number == _slices.Count) _slices.Add(ArrayPool<byte>.Shared.Rent(SliceBytes));
+        return _slices[number].AsSpan(offset..SliceBytes);
+    }
+
     private void Append(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
         {
-            var (number, offset) = Math.DivRem(Count, SliceBytes);
-            if (number == _slices.Count) _slices.Add(ArrayPool<byte>.Shared.Rent(SliceBytes));
-            var length = Math.Min(bytes.Length, SliceBytes - offset);
-            bytes[..length].CopyTo(_slices[number].AsSpan(offset));
+            var room = GetRoom();
+            var length = Math.Min(bytes.Length, room.Length);
+            bytes[..length].CopyTo(room);
             bytes = bytes[length..];
             Count += length;
         }

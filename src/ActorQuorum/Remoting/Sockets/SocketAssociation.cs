@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting.Lanes;
 using Akka.Actor;
 using Akka.Remote.Transport;
 using Google.Protobuf;
@@ -12,7 +13,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// One connection to another member. Outgoing frames are buffered until the <see cref="EventLoop"/> has run the actors that are ready,
 /// so that a single system call sends everything they wrote.
 /// </summary>
-internal sealed class SocketAssociation : AssociationHandle
+internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 {
     // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
     private const int HeaderBytes = 64;
@@ -31,6 +32,7 @@ internal sealed class SocketAssociation : AssociationHandle
 
     private SendBuffer _waiting = new();
     private SendBuffer _sending = new();
+    private long _reportedAtMs;
     private bool _hasDelivered;
     private bool _hasWritten;
     private bool _isFlushScheduled;
@@ -72,24 +74,32 @@ internal sealed class SocketAssociation : AssociationHandle
 
     public override bool Write(ByteString payload)
     {
+        bool hasRoom;
         lock (_gate)
         {
-            if (_isClosing || _isClosed)
-            {
-                MessageTickets.TakeOutgoing();
-                return false;
-            }
-
-            if (MessageTickets.TryAppend(payload, _waiting, _transport.Options.SendQueueBytes - _waiting.Count))
-            {
-                _hasWritten = true;
-                ScheduleFlush();
-                return true;
-            }
+            if (_isClosing || _isClosed) return false;
+            hasRoom = HasRoomFor(payload.Length);
+            if (hasRoom) _waiting.AppendFrame(payload.Span);
+            _hasWritten = true;
         }
 
-        Fail("queue", $"more than {_transport.Options.SendQueueBytes} bytes are queued for it");
-        return false;
+        EndWrite(hasRoom);
+        if (hasRoom && _transport.Lanes.AreEnabled) OutboundLane.OnWritten(this, payload.Memory);
+        return hasRoom;
+    }
+
+    public bool TryWrite(in RemoteFrame frame)
+    {
+        bool hasRoom;
+        lock (_gate)
+        {
+            if (_isClosing || _isClosed) return false;
+            hasRoom = HasRoomFor(frame.SizeBytes);
+            if (hasRoom) _waiting.AppendFrame(frame);
+        }
+
+        EndWrite(hasRoom);
+        return hasRoom;
     }
 
     [Obsolete("Akka.Remote marks this method as obsolete, but still calls it.")]
@@ -101,7 +111,7 @@ internal sealed class SocketAssociation : AssociationHandle
         lock (_gate)
         {
             _isClosing = true;
-            if (_isSending || (_isFlushScheduled && !_isClosed)) return;
+            if (_isSending || _waiting.Count > 0) return;
         }
 
         Close(DisassociateInfo.Unknown);
@@ -130,23 +140,29 @@ internal sealed class SocketAssociation : AssociationHandle
 
     public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);
 
+    private bool HasRoomFor(int sizeBytes) => sizeBytes <= _transport.Options.SendQueueBytes - _waiting.Count;
+
+    private void EndWrite(bool hadRoom)
+    {
+        if (hadRoom) ScheduleFlush();
+        else Fail("queue", $"more than {_transport.Options.SendQueueBytes} bytes are queued for it");
+    }
+
     private void SendReceipt()
     {
         lock (_gate)
         {
             // The peer expects Akka's handshake as the first frame.
-            if (!_hasWritten || _isClosing || _isClosed || _waiting.Count > _transport.Options.SendQueueBytes) return;
+            if (!_hasWritten || _isClosing || _isClosed || !HasRoomFor(0)) return;
             _waiting.AppendFrame(LinkProgress.Receipt.Span);
-            ScheduleFlush();
         }
+
+        ScheduleFlush();
     }
 
     private void ScheduleFlush()
     {
-        if (_isFlushScheduled) return;
-        _isFlushScheduled = true;
-        if (EventLoop.Current is { } loop) loop.AfterPass(_flush);
-        else ThreadPool.UnsafeQueueUserWorkItem(static flush => flush(), _flush, preferLocal: true);
+        if (!Interlocked.Exchange(ref _isFlushScheduled, true)) EventLoop.RunAfterWork(_flush);
     }
 
     private void Flush()
@@ -258,22 +274,31 @@ internal sealed class SocketAssociation : AssociationHandle
         EventLoop.Lend();
         try
         {
-            // Akka's failure detector sees only complete frames, and its handshake must be the first one.
-            if (frames.IsEmpty && _hasDelivered) reader.Notify(s_heartbeat);
+            ReportLife(reader);
             var isReceiptDue = Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, _received.IsInsideFrame);
             if (isReceiptDue) SendReceipt();
-            _hasDelivered |= !frames.IsEmpty;
             while (frames.Length > 0)
             {
                 var frame = FrameBuffer.Split(ref frames);
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) Progress.RecordReceipt();
-                reader.Notify(new InboundPayload(_transport.Tickets.CopyIncoming(frame)));
+                if (!_hasDelivered || !_transport.Lanes.TryDeliver(frame))
+                    reader.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
+                _hasDelivered = true;
             }
         }
         finally
         {
             EventLoop.EndLending();
         }
+    }
+
+    /// <summary>Akka's failure detector sees neither incomplete frames nor those of a lane. Its handshake must come first.</summary>
+    private void ReportLife(IHandleEventListener reader)
+    {
+        var nowMs = Environment.TickCount64;
+        if (!_hasDelivered || nowMs - _reportedAtMs < _transport.LifeReportMs) return;
+        _reportedAtMs = nowMs;
+        reader.Notify(s_heartbeat);
     }
 
     private void Fail(string kind, string reason)

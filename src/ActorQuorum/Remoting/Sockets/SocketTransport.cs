@@ -6,6 +6,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Remoting.Lanes;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -41,8 +42,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         _dialer = new(this, _identity, _stopping.Token);
         _pending = new PendingConnections(Math.Min(Options.MaxPendingConnections, Descriptors.MaxPeerHandshakes));
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
-        Tickets = MessageTickets.Get(system);
-        Tickets.IsEnabled = MessageTickets.AreSafeWith(system.Settings.Config, GetType());
+        Lanes = PeerLanes.Enable(system, GetType());
+        var pause = system.Settings.Config.GetTimeSpan("akka.remote.transport-failure-detector.acceptable-heartbeat-pause");
+        LifeReportMs = (long)pause.TotalMilliseconds / 8;
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
     }
 
@@ -50,7 +52,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     public InboundLoad Load { get; }
 
-    public MessageTickets Tickets { get; }
+    public PeerLanes Lanes { get; }
+
+    /// <summary>How often a connection tells Akka's failure detector that bytes are arriving.</summary>
+    public long LifeReportMs { get; }
 
     private static DescriptorAccount Descriptors => DescriptorAccount.Process;
 

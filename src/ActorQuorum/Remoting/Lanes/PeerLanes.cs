@@ -1,0 +1,48 @@
+using Akka.Actor;
+using Akka.Configuration;
+
+namespace ActorQuorum.Remoting.Lanes;
+
+/// <summary>
+/// Lets peer messages skip the five actors of Akka.Remote that only pass them on. Akka.Remote still opens, watches and closes each
+/// association, and the frames are the ones that it would write. So a node with lanes works with a node without them.
+/// </summary>
+internal sealed class PeerLanes : IExtension
+{
+    private static readonly string[] s_logSettings = ["log-sent-messages", "log-received-messages", "log-frame-size-exceeding"];
+
+    private volatile Func<ReceivedFrame, bool>? _receiver;
+
+    public bool AreEnabled { get; set; }
+
+    /// <summary>Takes a received frame, or returns false to leave it to Akka.Remote.</summary>
+    public Func<ReceivedFrame, bool>? Receiver { get => _receiver; set => _receiver = value; }
+
+    /// <summary>
+    /// Returns the lanes for a transport that supports them. They stay off if an adapter or a log setting must see the messages.
+    /// </summary>
+    public static PeerLanes Enable(ActorSystem system, Type transport)
+    {
+        var lanes = Get(system);
+        var settings = system.Settings.Config.GetConfig("akka.remote");
+        lanes.AreEnabled = IsOnlyTransport(system.Settings.Config, transport)
+            && s_logSettings.All(name => settings.GetString(name, "off") is "off" or "false" or "no");
+        return lanes;
+    }
+
+    public static PeerLanes Get(ActorSystem system) => system.WithExtension<PeerLanes, Provider>();
+
+    /// <summary>Passes a peer message to its actor. Returns false if the transport must give the frame to Akka.Remote.</summary>
+    public bool TryDeliver(ReadOnlyMemory<byte> frame) =>
+        AreEnabled && _receiver is { } receiver && RemoteFrame.TryRead(frame, out var received) && receiver(received);
+
+    private static bool IsOnlyTransport(Config system, Type transport) =>
+        system.GetStringList("akka.remote.enabled-transports") is [var only]
+        && system.GetString($"{only}.transport-class", "").Split(',')[0].Trim() == transport.FullName
+        && system.GetStringList($"{only}.applied-adapters", []).Count == 0;
+
+    private sealed class Provider : ExtensionIdProvider<PeerLanes>
+    {
+        public override PeerLanes CreateExtension(ExtendedActorSystem system) => new();
+    }
+}
