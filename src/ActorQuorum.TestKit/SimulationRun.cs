@@ -126,6 +126,7 @@ public sealed class SimulationRun
 
         if (_options.Leases) StartLeaseClients();
         var committed = new CommittedChanges(Cluster.Invariants.Committed, Cluster.Invariants.Writes);
+        if (_options.Bursts) Add(new BurstWriter(Cluster, new(_options.Seed ^ 0xB025_7000), committed));
         if (Cluster.SlowReads is { } reads)
         {
             Add(new OldViewReader(Cluster, reads, committed));

@@ -5,7 +5,7 @@ using ActorQuorum.Tests.Common;
 const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
-      The scenarios are single, cluster, restore, lease, retry, import, value, index, layer, transfer, journal, give-up and vote.
+      The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, give-up and vote.
       By default, all run.
     """;
 
@@ -16,6 +16,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["restore"] = RestoreScenario.RunAsync,
     ["lease"] = LeaseScenario.RunAsync,
     ["retry"] = RetryScenario.RunAsync,
+    ["batch"] = BatchScenario.RunAsync,
     ["import"] = ImportScenario.RunAsync,
     ["value"] = ValueScenario.RunAsync,
     ["index"] = ValueScenario.RunWithIndexFilesAsync,

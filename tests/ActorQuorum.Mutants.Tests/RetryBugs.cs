@@ -19,6 +19,12 @@ public sealed class RetryBugs(ITestOutputHelper output) : KnownBugs(output)
         new Mutant("abandoned attempt reported as having no effect",
             new Edit(Pending, "request.MayBeApplied = !request.IsQuery;", ""))
             with { Nodes = 3, Faults = ["Crash", "Partition", "Delay"] },
+        new Mutant("batch that may be applied is sent again as single puts",
+            new Edit(Pending, "{ ReplyTo: BatchReply batch, MayBeApplied: false }", "{ ReplyTo: BatchReply batch }"))
+            with { Nodes = 3, Options = ["Bursts"], Faults = ["Crash", "Partition", "Loss"] },
+        new Mutant("puts of a batch get each other's results",
+            new Edit("src/ActorQuorum/Requests/BatchReply.cs", "Answer(results[i])", "Answer(results[^(i + 1)])"))
+            with { Nodes = 3, Seconds = 5, Options = ["Bursts"], Faults = ["Delay"] },
         new Mutant("write below the floor applied again", new Edit(Sessions, "&& write.Number >= session.Floor", ""))
             with { Nodes = 3, Seconds = 15, Faults = ["Duplication"] },
         new Mutant("write of an expired session applied again", new Edit(Sessions, ": write.Since >= _horizon", ": true"))

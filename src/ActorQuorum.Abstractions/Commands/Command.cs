@@ -84,6 +84,9 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: etcd's CompactionRequest with the compacted revision, to compact one more.</summary>
     CompactPast = 26,
 
+    /// <summary>A command that a node forms: puts of its callers, each with its own revision.</summary>
+    PutBatch = 27,
+
     /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
     HashKV = 30,
 }

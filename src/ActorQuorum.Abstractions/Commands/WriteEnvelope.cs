@@ -21,6 +21,9 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
     /// <summary>The gRPC metadata that holds a <see cref="WriteNumber"/>.</summary>
     public const string NumberHeader = "actorquorum-write-bin";
 
+    /// <summary>What a number adds to a command.</summary>
+    public const int NumberBytes = PrefixBytes + WriteNumber.SizeBytes;
+
     // The formats 1 to 3 are those of a plain command.
     private const byte NodeNumberFormat = 4;
     private const byte ClientNumberFormat = 5;
@@ -31,14 +34,27 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
 
     public static byte[] AddNumber(ReadOnlySpan<byte> command, in WriteNumber number)
     {
-        var wrapped = Wrap(command, number.IsFromNode ? NodeNumberFormat : ClientNumberFormat, WriteNumber.SizeBytes);
+        var wrapped = GC.AllocateUninitializedArray<byte>(NumberBytes + command.Length);
+        command.CopyTo(wrapped.AsSpan(NumberBytes));
+        return FillNumber(wrapped, number);
+    }
+
+    /// <summary>Writes a number into the <see cref="NumberBytes"/> before a command.</summary>
+    public static byte[] FillNumber(byte[] wrapped, in WriteNumber number)
+    {
+        wrapped[0] = number.IsFromNode ? NodeNumberFormat : ClientNumberFormat;
+        wrapped[1] = wrapped[NumberBytes + 1];
         number.WriteTo(wrapped.AsSpan(PrefixBytes));
         return wrapped;
     }
 
     public static byte[] AddKey(ReadOnlySpan<byte> command, ReadOnlySpan<byte> key)
     {
-        var wrapped = Wrap(command, KeyFormat, sizeof(ushort) + key.Length);
+        var envelopeBytes = PrefixBytes + sizeof(ushort) + key.Length;
+        var wrapped = GC.AllocateUninitializedArray<byte>(envelopeBytes + command.Length);
+        wrapped[0] = KeyFormat;
+        wrapped[1] = command[1];
+        command.CopyTo(wrapped.AsSpan(envelopeBytes));
         BinaryPrimitives.WriteUInt16LittleEndian(wrapped.AsSpan(PrefixBytes), (ushort)key.Length);
         key.CopyTo(wrapped.AsSpan(PrefixBytes + sizeof(ushort)));
         return wrapped;
@@ -64,20 +80,12 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         return new(number, key);
     }
 
-    /// <summary>Returns the number of a command if it is a put in the given session of a node.</summary>
+    /// <summary>Returns the number of a command if it is a put or a batch of puts in the given session of a node.</summary>
     public static long? FindPutNumber(ReadOnlySpan<byte> command, long session) =>
-        command is [NodeNumberFormat, (byte)CommandKind.Put, .. var rest]
+        command is [NodeNumberFormat, (byte)CommandKind.Put or (byte)CommandKind.PutBatch, .. var rest]
         && WriteNumber.TryRead(rest, out var write) && write.Session == session
             ? write.Number
             : null;
 
     private static bool IsCommandOf(byte kind, ReadOnlySpan<byte> command) => command is [_, var inner, ..] && inner == kind;
-
-    private static byte[] Wrap(ReadOnlySpan<byte> command, byte format, int partBytes)
-    {
-        var wrapped = GC.AllocateUninitializedArray<byte>(PrefixBytes + partBytes + command.Length);
-        (wrapped[0], wrapped[1]) = (format, command[1]);
-        command.CopyTo(wrapped.AsSpan(PrefixBytes + partBytes));
-        return wrapped;
-    }
 }

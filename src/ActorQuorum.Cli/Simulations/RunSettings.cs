@@ -29,6 +29,7 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         Leases = true,
         ChoosesPriorities = true,
         IdempotencyKeys = true,
+        Bursts = true,
         SlowReaders = true,
         LargeSnapshots = seed % 5 == 0,
         SilentCuts = true,

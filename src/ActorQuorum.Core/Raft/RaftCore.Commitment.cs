@@ -24,8 +24,11 @@ internal sealed partial class RaftCore
                 SendHeartbeat(follower, Heartbeat.CommitNotice);
     }
 
+    /// <summary>Cached, because each turn of a leader needs it.</summary>
+    private Func<MemberId, long> GetMatchIndex => field ??= FindMatchIndex;
+
     /// <summary>Returns a member's match index. For the leader itself, only durable entries count.</summary>
-    private long GetMatchIndex(MemberId id)
+    private long FindMatchIndex(MemberId id)
     {
         if (id == Self) return _log.DurableIndex;
         return FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.MatchIndex : 0;

@@ -209,7 +209,7 @@ internal sealed partial class RaftCore
             if (follower.RemovalIndex == 0) continue;
             var hasRemovalEntry = follower.MatchIndex >= follower.RemovalIndex && CommitIndex >= follower.RemovalIndex;
             if (hasRemovalEntry) SendHeartbeat(follower, Heartbeat.CommitNotice);
-            if (hasRemovalEntry || _now >= follower.RemovalDeadline) _followers = [.. _followers.Where(other => other != follower)];
+            if (hasRemovalEntry || _now >= follower.RemovalDeadline) _followers = [.. _followers.Except([follower])];
         }
     }
 

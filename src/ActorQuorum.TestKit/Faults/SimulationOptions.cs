@@ -62,6 +62,9 @@ public sealed record SimulationOptions
     /// <summary>Whether a client repeats writes with idempotency keys.</summary>
     internal bool IdempotencyKeys { get; init; }
 
+    /// <summary>Whether a client sends bursts of puts, which become batches.</summary>
+    internal bool Bursts { get; init; }
+
     /// <summary>Whether programs store events, and project them.</summary>
     internal bool Journal { get; init; }
 

@@ -47,8 +47,14 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
         if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (entry.Kind != EntryKind.Command) return;
         var revision = _store.Revision;
-        _store.Apply(entry.Index, entry.Payload);
+        var result = _store.Apply(entry.Index, entry.Payload);
         if (_store.Revision == revision || !Command.TryDecode(entry.Payload, out var kind, out var request)) return;
+        if (kind == CommandKind.PutBatch)
+        {
+            PutAll(new(request), result, revision);
+            return;
+        }
+
         var start = _all.Count;
         Apply(kind, request);
         _all.Sort(start, _all.Count - start, Comparer<LoadChange>.Create((left, right) => string.CompareOrdinal(left.Key, right.Key)));
@@ -59,7 +65,7 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
         switch (kind)
         {
             case CommandKind.Put:
-                Put(PutRequest.Parser.ParseFrom(request.Span));
+                Put(PutRequest.Parser.ParseFrom(request.Span), _store.Revision);
                 break;
             case CommandKind.DeleteRange:
                 Delete(DeleteRangeRequest.Parser.ParseFrom(request.Span));
@@ -81,18 +87,27 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
     {
         foreach (var step in TxnRequest.Parser.ParseFrom(request.Span).Success)
         {
-            if (step.RequestPut is { } put) Put(put);
+            if (step.RequestPut is { } put) Put(put, _store.Revision);
             if (step.RequestDeleteRange is { } delete) Delete(delete);
         }
     }
 
-    private void Put(PutRequest put)
+    /// <summary>A put of the batch that was refused, or is a repetition, has no new revision.</summary>
+    private void PutAll(PutBatch batch, CommandResult result, long revision)
+    {
+        var results = new Queue<CommandResult>(PutResults.Decode(result, batch.Count()));
+        foreach (var command in batch)
+            if (results.Dequeue().Revision > revision && Command.TryDecode(command, out _, out var put))
+                Put(PutRequest.Parser.ParseFrom(put.Span), ++revision);
+    }
+
+    private void Put(PutRequest put, long revision)
     {
         var key = put.Key.ToStringUtf8();
         if (!key.StartsWith(LoadKeys.Prefix, StringComparison.Ordinal)) return;
         _keys.Add(key);
         _leases[key] = put.Lease;
-        _all.Add(new(_store.Revision, key, put.Value.ToStringUtf8()));
+        _all.Add(new(revision, key, put.Value.ToStringUtf8()));
     }
 
     private void Delete(DeleteRangeRequest delete)

@@ -1,4 +1,5 @@
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Requests;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors;
@@ -41,6 +42,9 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     public IActorRef Storage { get; set; } = ActorRefs.Nobody;
 
     public IActorRef Upkeep { get; set; } = ActorRefs.Nobody;
+
+    /// <summary>The write to the log that is under way.</summary>
+    public Round LogWrite { get; } = new();
 
     /// <summary>Whether the StorageActor wants a tick. It says so after each turn, and the ClockActor clears the flag.</summary>
     public bool IsStorageBusy { get => _isStorageBusy; set => _isStorageBusy = value; }

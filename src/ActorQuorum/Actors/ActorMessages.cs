@@ -18,6 +18,12 @@ internal sealed record NodeTick
     public static NodeTick Instance { get; } = new();
 }
 
+/// <summary>A write to the log has ended, and commands were waiting for that.</summary>
+internal sealed record RoundEnded
+{
+    public static RoundEnded Instance { get; } = new();
+}
+
 internal sealed record RequestCancelled(Request Request);
 
 /// <summary>The effects of a turn of the core that concern requests or duties. A turn that only commits entries has none.</summary>

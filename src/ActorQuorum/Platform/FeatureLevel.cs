@@ -44,6 +44,9 @@ internal static class FeatureLevel
     /// <summary>The first level at which a snapshot can list parts of index files and removals, and members repair ranges.</summary>
     public const int BoundedSteps = 9;
 
+    /// <summary>The first level at which one entry can hold several puts.</summary>
+    public const int PutBatches = 9;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 9;
 

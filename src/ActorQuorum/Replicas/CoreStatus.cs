@@ -13,6 +13,14 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
 
     public long LastTerm { get; init; }
 
+    /// <summary>Returns this status if it is still right. Half of the turns change nothing in it.</summary>
+    public CoreStatus Update(RaftCore core) =>
+        LastIndex == core.Log.LastIndex && CommitIndex == core.CommitIndex && LastTerm == core.Log.LastTerm
+        && Role == core.Role && Term == core.Term && Leader == core.Leader
+        && CanVote == core.CanVote && CanWitness == core.CanWitness && Trouble == core.Trouble
+            ? this
+            : From(core);
+
     public static CoreStatus From(RaftCore core) =>
         new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.CanVote)
         {

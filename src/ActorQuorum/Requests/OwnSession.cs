@@ -41,8 +41,10 @@ internal sealed class OwnSession(Replica node, PendingRequests pending)
         else if (state.View.Level >= FeatureLevel.WriteSessions)
         {
             while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
-            var number = new WriteNumber((long)node.Seed, _nextNumber, _floor, state.AppliedIndex);
-            request.Numbered = WriteEnvelope.AddNumber(request.Payload.Span, number with { IsFromNode = true });
+            var number = new WriteNumber((long)node.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
+            request.Numbered = (request.ReplyTo as BatchReply)?.TakeUnnumbered() is { } buffer
+                ? WriteEnvelope.FillNumber(buffer, number)
+                : WriteEnvelope.AddNumber(request.Payload.Span, number);
             _requestIds.Add(_nextNumber++, request.Id);
         }
 

@@ -66,7 +66,7 @@ internal sealed class PendingRequests(Replica node)
         if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
         _byId.Add(request.Id, request);
         _sizeBytes += request.Payload.Length;
-        if (IsOwnCommand(request)) CommandCount++;
+        CommandCount += request.OwnCommands;
     }
 
     public Request? Find(long id) => _byId.GetValueOrDefault(id);
@@ -121,6 +121,30 @@ internal sealed class PendingRequests(Replica node)
         return true;
     }
 
+    /// <summary>Forgets a request whose caller has given up. A batch stays while any of its puts has a caller.</summary>
+    public void Cancel(Request request)
+    {
+        request.IsCancelled = true;
+        if (request.Batch is not { } batch) Remove(request);
+        else if (((BatchReply)batch.ReplyTo).Cancel()) Remove(batch);
+    }
+
+    /// <summary>Replaces a batch that has had no effect by its puts, and returns them. Returns null for any other request.</summary>
+    public List<Request>? Split(Request request)
+    {
+        if (request is not { ReplyTo: BatchReply batch, MayBeApplied: false } || !Remove(request)) return null;
+        List<Request> puts = [];
+        foreach (var put in batch.Puts)
+        {
+            if (put.IsCancelled) continue;
+            put.Batch = null;
+            Add(put, put.Deadline - put.Timeout);
+            puts.Add(put);
+        }
+
+        return puts;
+    }
+
     /// <summary>Removes and returns the deferred requests, oldest first.</summary>
     public ImmutableArray<Request> TakeWaiting()
     {
@@ -149,7 +173,7 @@ internal sealed class PendingRequests(Replica node)
         if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) Memory.Return(sizeBytes);
         if (request.IsInWindow) _windowBytes -= request.Payload.Length;
         _sizeBytes -= request.Payload.Length;
-        if (IsOwnCommand(request)) CommandCount--;
+        CommandCount -= request.OwnCommands;
         return true;
     }
 
@@ -159,7 +183,7 @@ internal sealed class PendingRequests(Replica node)
         if (request.MayBeApplied && error != QuorumError.OutcomeUnknown)
             (error, message) = (QuorumError.OutcomeUnknown, $"the command may or may not take effect, and its retry failed: {message}");
         node.Tally.RecordFailure(error);
-        if (IsOwnCommand(request)) FailedCommandCount++;
+        FailedCommandCount += request.OwnCommands;
         request.ReplyTo.Fail(error, message);
     }
 
@@ -189,8 +213,6 @@ internal sealed class PendingRequests(Replica node)
         [.. _byId.Values.Where(request => request.Stage is RequestStage.Forwarded or RequestStage.InCore)];
 
     public ImmutableArray<Request> All() => [.. _byId.Values];
-
-    private static bool IsOwnCommand(Request request) => !request.IsQuery && !request.IsForwarded;
 
     /// <summary>Returns the progress of this node or of its leader, if a start is what delays the requests.</summary>
     private MemberProblem? FindStart(MemberId leader) => leader.IsNone ? null : node.View.Problems.Published

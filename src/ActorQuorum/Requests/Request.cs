@@ -63,7 +63,14 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public bool MayBeApplied { get; set; }
 
     /// <summary>Whether this node will find the result in its log (<see cref="OwnWrite"/>). A retry relies on the leader.</summary>
-    public bool AnswersItself => Numbered.Length > Payload.Length && !MayBeApplied && (CommandKind)Payload.Span[1] == CommandKind.Put;
+    public bool AnswersItself =>
+        Numbered.Length > Payload.Length && !MayBeApplied && (CommandKind)Payload.Span[1] is CommandKind.Put or CommandKind.PutBatch;
+
+    /// <summary>The request that carries this put together with others, or null.</summary>
+    public Request? Batch { get; set; }
+
+    /// <summary>How many of this node's callers wait for the command.</summary>
+    public int OwnCommands => IsQuery || IsForwarded ? 0 : (ReplyTo as BatchReply)?.Puts.Length ?? 1;
 
     public TimeSpan Timeout { get; } = timeout;
 

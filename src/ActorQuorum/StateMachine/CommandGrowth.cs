@@ -24,6 +24,7 @@ internal static class CommandGrowth
         : kind switch
         {
             CommandKind.Put or CommandKind.LeaseGrant => ItemBytes + request.Length,
+            CommandKind.PutBatch => (new PutBatch(request).Count() * ItemBytes) + request.Length,
             CommandKind.Txn when request.Length <= MaxUnparsedBytes => (request.Length / MinPutBytes * ItemBytes) + request.Length,
             CommandKind.Txn when TxnFields.Parse(request, out var txn) is null && txn.MaxPuts > 0 =>
                 ((long)txn.MaxPuts * ItemBytes) + request.Length,

@@ -38,6 +38,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.CompactJournals] = FeatureLevel.Appends,
         [CommandKind.TrimEvents] = FeatureLevel.TrimmedRecords,
         [CommandKind.CompactPast] = FeatureLevel.BoundedSteps,
+        [CommandKind.PutBatch] = FeatureLevel.PutBatches,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

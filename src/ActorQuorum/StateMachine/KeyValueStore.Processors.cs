@@ -13,7 +13,8 @@ internal sealed partial class KeyValueStore
     public ImmutableArray<string> Processors => _processors.Names;
 
     /// <summary>Returns an error for an invalid command, and names the processor that a command needs. Any thread can call this.</summary>
-    public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor)
+    /// <remarks>Only a member may send a batch of puts, because each put in it names its own caller.</remarks>
+    public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor, bool isFromMember = false)
     {
         processor = null;
         if (!Command.TryDecode(command, out var kind, out var request) || Commands.GetLevel(kind, request) == FeatureLevel.Unknown)
@@ -21,7 +22,7 @@ internal sealed partial class KeyValueStore
 
         // A program must not propose these commands. Only the node itself adds them to the log.
         if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
-            or CommandKind.CompactPast)
+            or CommandKind.CompactPast || (kind == CommandKind.PutBatch && !isFromMember))
             return Refusal.UnknownCommand.At(0);
         if (kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
@@ -58,6 +59,45 @@ internal sealed partial class KeyValueStore
         PutFields.Read(request, out var fields) is { } refusal
             ? refusal.At(_revision)
             : Complete(Prepared.Apply(_index, fields, isFinal: true));
+
+    private CommandResult? PutAll(long index, PutBatch batch)
+    {
+        KeyVersion?[] replaced;
+        try
+        {
+            using var reads = DiskReads.Forbid(true);
+            replaced = PutRun.FindReplaced(_index, batch);
+        }
+        catch (ValueUnavailableException)
+        {
+            return ForkSearch(index, batch);
+        }
+
+        return PutAll(index, batch, replaced);
+    }
+
+    private CommandResult? ForkSearch(long index, PutBatch batch)
+    {
+        KeyVersion?[] replaced = [];
+        return Fork(Find, () => PutAll(index, batch, replaced));
+
+        WriteOutcome Find(PreparedWrite state, KeyIndex keys)
+        {
+            replaced = PutRun.FindReplaced(keys, batch);
+            return default;
+        }
+    }
+
+    private CommandResult PutAll(long index, PutBatch batch, KeyVersion?[] replaced)
+    {
+        var run = new PutRun(_index, _auth, _alarms, _writes, _revision);
+        var result = run.Execute(index, batch, replaced);
+        var puts = run.Revision - _revision;
+        _revision = run.Revision;
+        _view = null;
+        Drop(DropsPerStep + (2 * puts));
+        return result;
+    }
 
     private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
     {

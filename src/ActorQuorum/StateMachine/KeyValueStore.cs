@@ -205,7 +205,8 @@ internal sealed partial class KeyValueStore
             : null;
 
     private static bool IsWrite(CommandKind kind) =>
-        kind is CommandKind.Put or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process || JournalCommands.Is(kind);
+        kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process
+        || JournalCommands.Is(kind);
 
     private CommandResult? Remember(CommandResult? result)
     {
@@ -222,6 +223,7 @@ internal sealed partial class KeyValueStore
 
         // The checks below read no values. So a write that has met a lost value on one member would pass them on all.
         if (_refusesWrite && IsWrite(kind)) return Refusal.ValueLost.At(_revision);
+        if (kind == CommandKind.PutBatch) return PutAll(index, new(request));
         if (!_auth.IsEnabled) return ExecutePermitted(index, kind, request);
         try
         {

@@ -90,7 +90,7 @@ public sealed class RolloutTests
         var leader = cluster.RunUntilLeader();
         var rolledBackNode = cluster.Nodes.First(node => node != leader);
         Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue();
-        for (var i = 0; i < 50; i++) cluster.Put(leader, $"k{i}", "v");
+        for (var i = 0; i < 50; i++) cluster.RunUntilEnded(cluster.Put(leader, $"k{i}", "v"));
         Settle(cluster);
         cluster.RunUntil(() => rolledBackNode.SnapshotIndex > 20, "a snapshot");
 

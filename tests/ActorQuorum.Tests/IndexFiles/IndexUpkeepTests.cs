@@ -40,18 +40,31 @@ public sealed class IndexUpkeepTests
     [Fact]
     public void An_interrupted_transfer_continues()
     {
-        Start();
-        _cluster.Crash(_follower);
-        Fill(300, 300);
-        _cluster.RunFor(TimeSpan.FromSeconds(8));
-        _cluster.Restart(_follower);
-        _cluster.RunUntil(() => _chunks == 20, "most chunks are sent");
+        FallBehind();
+        _cluster.RunUntilConverged(30);
+        var uninterrupted = _chunks;
+        FallBehind();
+        _cluster.RunUntil(() => _chunks >= uninterrupted - 10, "most chunks are sent");
 
         _cluster.Crash(_follower, TestKit.Disk.CrashMode.ProcessOnly);
         _cluster.Restart(_follower);
         _cluster.RunUntilConverged(30);
 
-        _chunks.ShouldBeInRange(30, 45);
+        uninterrupted.ShouldBeGreaterThan(30);
+        _chunks.ShouldBeInRange(uninterrupted, uninterrupted + 12);
+
+        void FallBehind()
+        {
+            Start();
+            _chunks = 0;
+            _cluster.Crash(_follower);
+
+            // Otherwise the leader would begin to send an earlier snapshot.
+            _cluster.RunFor(TimeSpan.FromSeconds(2));
+            Fill(300, 300);
+            _cluster.RunFor(TimeSpan.FromSeconds(8));
+            _cluster.Restart(_follower);
+        }
     }
 
     [Theory]

@@ -142,7 +142,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
 
     private CoreStatus Publish(Effects effects)
     {
-        var status = node.View.Core = CoreStatus.From(core);
+        var status = node.View.Core = node.View.Core.Update(core);
         if (effects.Configuration is { } configuration) node.View.ApplyConfiguration(configuration);
         node.Tally.RecordStatus(status.Term, status.Leader, status.CommitIndex);
         return status;

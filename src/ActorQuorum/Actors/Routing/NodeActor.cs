@@ -52,10 +52,10 @@ internal sealed class NodeActor : TurnActor
         switch (message)
         {
             case RequestInbox inbox: Accept(_inbox = inbox); break;
-            case RequestCancelled(var request):
-                request.IsCancelled = true;
-                _pending.Remove(request);
-                break;
+            case RequestCancelled(var request): _pending.Cancel(request); break;
+
+            // The end of the turn passes on the commands that have waited.
+            case RoundEnded: break;
             case StateApplied applied: OnStateApplied(applied); break;
             case ElectionTurn turn: OnElectionTurn(turn); break;
             case FromPeer(var from, Forward forward): _router.Accept(from, forward); break;

@@ -25,9 +25,10 @@ internal sealed class RequestRouter(
     private ShutdownReason? _shutdown;
     private MemberId _leader;
 
+    private NextRound Next => field ??= new(context, node, pending, Route);
+
     public void Accept(Request request)
     {
-        string? processor = null;
         if (_shutdown is { } reason)
         {
             request.ReplyTo.Fail(reason.Error, reason.Text);
@@ -39,9 +40,9 @@ internal sealed class RequestRouter(
                 $"the request has {request.Payload.Length} bytes, but {node.Name} has memory for {maxBytes}; "
                 + "send less at a time, or give the process more memory");
         }
-        else if (request.Kind == RequestKind.Command && node.Store.Validate(request.Payload, out processor) is { } rejection)
+        else if (request.Kind == RequestKind.Command)
         {
-            request.ReplyTo.Answer(rejection);
+            AcceptCommand(request);
         }
         else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false })
         {
@@ -50,7 +51,6 @@ internal sealed class RequestRouter(
         }
         else
         {
-            request.Processor = processor;
             pending.Add(request, context.Now);
             Route(request);
         }
@@ -81,7 +81,7 @@ internal sealed class RequestRouter(
         // After these two errors, the request had no effect, so it is safe to retry.
         else if (error is QuorumError.NoLeader or QuorumError.Stopped) pending.Defer(request);
         else if (error == QuorumError.OutcomeUnknown) pending.Abandon(request, reply.Detail ?? NoReason);
-        else pending.Refuse(request, error, reply.Detail ?? NoReason);
+        else if (error != QuorumError.NoSpace || !TryRouteEach(request)) pending.Refuse(request, error, reply.Detail ?? NoReason);
     }
 
     public void OnElectionTurn(ElectionTurn turn)
@@ -90,8 +90,7 @@ internal sealed class RequestRouter(
         _leader = turn.Status.Leader;
         foreach (var refused in turn.Refused)
         {
-            _growth.Remove(refused.RequestId);
-            leases.OnEnded(refused.RequestId);
+            OnEnded(refused.RequestId);
             if (pending.Find(refused.RequestId) is not { Stage: RequestStage.InCore } request) continue;
             if (!refused.IsOverloaded) pending.Requeue(request);
             else
@@ -113,8 +112,7 @@ internal sealed class RequestRouter(
 
     public void OnWaitEnded(EndedWait wait)
     {
-        _growth.Remove(wait.RequestId);
-        leases.OnEnded(wait.RequestId);
+        OnEnded(wait.RequestId);
         if (pending.Find(wait.RequestId) is not { } request) return;
         if (wait.End == WaitEnd.Applied)
         {
@@ -157,12 +155,15 @@ internal sealed class RequestRouter(
     public void RouteWaiting()
     {
         if (_leader.IsNone && !node.View.IsDetached) return;
-        foreach (var request in pending.TakeWaiting()) Route(request);
+        foreach (var request in pending.TakeWaiting())
+            if (!TryRouteEach(request))
+                Route(request);
     }
 
     /// <summary>Sends what the turn has collected.</summary>
     public void Flush()
     {
+        Next.EndTurn(_leader);
         RouteReads();
         if (_waits.Count > 0) context.Storage.Tell(new AwaitIndexes([.. _waits]));
         _waits.Clear();
@@ -173,6 +174,7 @@ internal sealed class RequestRouter(
 
     public void Stop(ShutdownReason reason)
     {
+        Next.FailAll(reason.Error, reason.Text);
         RouteReads();
         _shutdown = reason;
         foreach (var request in pending.All())
@@ -183,6 +185,29 @@ internal sealed class RequestRouter(
 
         _outbox.Flush();
         _outbox.DropWaiting();
+    }
+
+    private void AcceptCommand(Request request)
+    {
+        var rejection = node.Store.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
+        request.Processor = processor;
+        if (rejection is null) Next.Add(request);
+        else request.ReplyTo.Answer(rejection);
+    }
+
+    private void OnEnded(long requestId)
+    {
+        _growth.Remove(requestId);
+        leases.OnEnded(requestId);
+        Next.OnEnded(requestId);
+    }
+
+    /// <summary>A batch that has met an obstacle goes on as single puts. Each is then admitted, and can be cancelled, by itself.</summary>
+    private bool TryRouteEach(Request request)
+    {
+        if (pending.Split(request) is not { } puts) return false;
+        foreach (var put in puts) Route(put);
+        return true;
     }
 
     /// <summary>Combines the reads of a turn into one request, because a single read index is valid for all of them.</summary>
@@ -206,6 +231,8 @@ internal sealed class RequestRouter(
         }
         else if (Admit(request) is { } hold)
         {
+            if (TryRouteEach(request)) return;
+
             // A full store must not refuse the retry of a write that has succeeded.
             if (request.Kind == RequestKind.Command && node.Store.FindEarlierResult(request.Outgoing) is { } earlier
                 && node.View.State is var state && state.View.Revision >= earlier.Revision)
@@ -262,6 +289,7 @@ internal sealed class RequestRouter(
             node.Tally.Proposals++;
             _growth.Add(request);
             leases.OnProposed(request);
+            Next.OnProposed(request.Id);
             var command = request.Outgoing;
             if (AppendBatch.Is(command.Span)) command = AppendBatch.Stamp(command, node.View.ClusterId, context.Time.GetUtcNow());
             forElection.Add(new Propose(request.Id, command));

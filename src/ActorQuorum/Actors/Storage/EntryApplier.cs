@@ -101,7 +101,11 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
 
         var background = _store.BackgroundWork;
         Report(isPaused: background is null && _toApply.Count > 0 && !IsBlocked);
-        if (background is null) return;
+        if (background is not null) StartWorker(background);
+    }
+
+    private void StartWorker(Action background)
+    {
         _isWorkerBusy = true;
         _worker ??= context.StartDisk("worker");
         var done = new BackgroundWorkDone(context.Now);

@@ -29,8 +29,11 @@ internal sealed class KeyPrefetch(Replica node)
     {
         if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) return [];
         if (kind == CommandKind.Put) return [request];
-        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null) return [];
         List<ReadOnlyMemory<byte>> puts = [];
+        foreach (var command in new PutBatch(kind == CommandKind.PutBatch ? request : default))
+            if (PutBatch.TryRead(command, out var put))
+                puts.Add(put.Request);
+        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null) return puts;
         foreach (var operation in txn.Body.Success)
             if (operation.Kind == TxnOperationKind.Put && puts.Count < MaxFetchedKeys)
                 puts.Add(operation.Request);

@@ -15,6 +15,7 @@ internal sealed class LogWriter(ActorHost context, Replica node)
     private readonly Lock _gate = new();
     private List<PersistRequest> _next = [];
     private List<PersistRequest> _writing = [];
+    private (Action Write, Action Flush, Action Done)? _job;
     private Action? _closed;
 
     /// <summary>Only the thread that set this flag, or its disk job, may use the log and <see cref="_writing"/>.</summary>
@@ -80,7 +81,14 @@ internal sealed class LogWriter(ActorHost context, Replica node)
         // All earlier batches are durable, so a batch without changes is durable at once.
         if (_writing.Count == 0) _disk.Run(node.Log.Close, node.Log.Dispose, _closed!);
         else if (_writing.TrueForAll(IsEmpty)) OnDurable();
-        else _disk.Run(() => node.Log.Write(_writing), Flush, OnDurable);
+        else WriteBatch();
+    }
+
+    private void WriteBatch()
+    {
+        context.LogWrite.Begin(context.Now);
+        var (write, flush, done) = _job ??= (() => node.Log.Write(_writing), Flush, OnDurable);
+        _disk.Run(write, flush, done);
     }
 
     private void Flush()
@@ -105,6 +113,8 @@ internal sealed class LogWriter(ActorHost context, Replica node)
                 node.Tally.FindPeer(message.To)?.RecordSend(wasSent);
             }
         }
+
+        if (context.LogWrite.End(context.Now)) context.Node.Tell(RoundEnded.Instance);
 
         // Segments that a snapshot covers are deleted on the snapshots' thread, so as not to delay the next flush.
         if (trim is not null) context.Upkeep.Tell(new TrimLog(trim));

@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -84,7 +85,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     {
         if (applied.Kind == EntryKind.Configuration) _metadata = Metadata.After([applied]);
         _applied = (applied.Index, applied.Term);
-        _entriesSince++;
+        _entriesSince += applied.Kind == EntryKind.Command ? PutBatch.CountIn(applied.Payload) : 1;
         _bytesSince += applied.SizeBytes;
     }
 

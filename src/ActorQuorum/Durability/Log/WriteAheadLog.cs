@@ -76,15 +76,15 @@ internal sealed partial class WriteAheadLog : ILogStore
         try
         {
             bool isEmpty = true;
-            foreach (PersistRequest persist in batch)
-                isEmpty &= Check(persist);
+            for (var i = 0; i < batch.Count; i++)
+                isEmpty &= Check(batch[i]);
             if (isEmpty)
                 return;
             using var writing = _reader.Gate.EnterScope();
             CheckSegment();
             BeginBatch();
-            foreach (PersistRequest persist in batch)
-                Encode(persist);
+            for (var i = 0; i < batch.Count; i++)
+                Encode(batch[i]);
             AppendBuffer();
         }
         catch (Exception cause)
@@ -134,7 +134,10 @@ internal sealed partial class WriteAheadLog : ILogStore
         if (_isClosed || _failure is not null || _syncedBytes != _file.Length || _buffer.Count > 0)
             return null;
         IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encodedTails);
-        return unneeded.Count == 0 ? null : () => DeleteSegments(unneeded);
+        return unneeded.Count == 0 ? null : CreateJob(unneeded);
+
+        // A lambda in the outer method would be allocated for every batch.
+        Action CreateJob(IReadOnlyList<string> segments) => () => DeleteSegments(segments);
     }
 
     /// <summary>

@@ -29,14 +29,14 @@ internal sealed class NewValues(ValueWriter writer, int batchBytes)
     /// </summary>
     public bool IsFull => SizeBytes > (long)MaxBatches * batchBytes && !_lacksRoom;
 
-    public void Add(IEnumerable<StoredValue> values)
+    public void Add(IReadOnlyList<StoredValue> values)
     {
         lock (_gate)
         {
-            foreach (var value in values)
+            for (var i = 0; i < values.Count; i++)
             {
-                _values.Enqueue(value);
-                _sizeBytes += value.ValueLength;
+                _values.Enqueue(values[i]);
+                _sizeBytes += values[i].ValueLength;
             }
         }
     }

@@ -17,6 +17,13 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     // The backlog per thread above which another thread is started.
     private const int AnswersPerThread = 64;
 
+    /// <summary>What follows the answers that this thread is delivering.</summary>
+    [ThreadStatic]
+    private static Queue<Action>? s_afterBatch;
+
+    [ThreadStatic]
+    private static bool s_isDelivering;
+
     private readonly ConcurrentQueue<LocalRequest> _answers = new();
     private int _waiting;
     private int _threads;
@@ -24,6 +31,13 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     public AnswerBatches()
         : this(Environment.ProcessorCount, TimeProvider.System, Schedule)
     {
+    }
+
+    /// <summary>Runs an action after the other answers of this thread's batch, or at once if it is not delivering any.</summary>
+    public static void RunAfterBatch(Action action)
+    {
+        if (s_isDelivering) (s_afterBatch ??= new()).Enqueue(action);
+        else action();
     }
 
     /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
@@ -36,6 +50,14 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     }
 
     void IThreadPoolWorkItem.Execute()
+    {
+        s_isDelivering = true;
+        Deliver();
+        s_isDelivering = false;
+        while (s_afterBatch?.TryDequeue(out var action) == true) action();
+    }
+
+    private void Deliver()
     {
         var startedAt = time.GetTimestamp();
         while (_answers.TryDequeue(out var next))

@@ -148,6 +148,13 @@ internal sealed class KeyIndex : IKeyIndex
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
         Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
+    /// <summary>Returns the live version of a key in the older runs, or null if there is none, or if the tree has the key.</summary>
+    public KeyVersion? FindBelowTree(ReadOnlySpan<byte> key) => _root.Find(key) is null ? Older.FindLive(key) : null;
+
+    /// <summary>Makes a final put that reads no file. <paramref name="below"/> comes from <see cref="FindBelowTree"/>.</summary>
+    public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>
+        Apply(new(key, revision, _edition, RunSet.Empty) { Value = value, Previous = below, IsInPlace = HasFiles });
+
     /// <summary>
     /// One array is less work for the collector than many. It suits values that leave the memory together: either with their tree, or
     /// when they are written. Without files, a compaction frees them one by one.

@@ -55,13 +55,6 @@ internal struct IndexTags
     private byte _first;
 }
 
-/// <summary>The children of a branch, stored inside the branch.</summary>
-[InlineArray(IndexNode.Capacity)]
-internal struct IndexChildren
-{
-    private IndexChild _first;
-}
-
 /// <param name="LowKey">A lower bound for the keys in the subtree. Not used for the first child of a branch.</param>
 /// <param name="Node">The subtree.</param>
 /// <param name="Counts">The keys in the subtree, for counting ranges and skipping deleted keys without visiting it.</param>
@@ -178,14 +171,16 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
     private static byte GetTag(ReadOnlySpan<byte> key) => (byte)Crc32C.Append(0, key);
 }
 
-/// <summary>An inner node, with its subtrees in key order.</summary>
+/// <summary>An inner node, with its subtrees in key order. Most copies never get another child, so a copy has no spare room.</summary>
 internal sealed class IndexBranch(long edition) : IndexNode(edition)
 {
-    private IndexChildren _children;
+    private const int GrowthStep = 4;
 
-    public Span<IndexChild> Children => ((Span<IndexChild>)_children)[..Count];
+    private IndexChild[] _children = [];
 
-    public IndexBranch Copy(long edition) => new(edition) { Count = Count, _children = _children };
+    public Span<IndexChild> Children => _children.AsSpan(0, Count);
+
+    public IndexBranch Copy(long edition) => new(edition) { Count = Count, _children = Children.ToArray() };
 
     public int Search(ReadOnlySpan<byte> key)
     {
@@ -218,7 +213,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
     /// <summary>Inserts a child. The branch must not be full.</summary>
     public void Insert(int at, IndexChild child)
     {
-        Count++;
+        Grow(1);
         var children = Children;
         children[at..^1].CopyTo(children[(at + 1)..]);
         children[at] = child;
@@ -236,7 +231,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
     public void Append(IndexBranch right, byte[] lowKey)
     {
         var at = Count;
-        Count += right.Count;
+        Grow(right.Count);
         right.Children.CopyTo(Children[at..]);
 
         // The low key of the sibling's first child was unused until now, so it must be set.
@@ -246,11 +241,16 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
     /// <summary>Moves the children starting at <paramref name="from"/> into a new branch.</summary>
     public IndexBranch SplitOff(int from)
     {
-        var right = new IndexBranch(Edition) { Count = Count - from };
         var moved = Children[from..];
-        moved.CopyTo(right.Children);
+        var right = new IndexBranch(Edition) { Count = moved.Length, _children = moved.ToArray() };
         moved.Clear();
         Count = from;
         return right;
+    }
+
+    private void Grow(int added)
+    {
+        if (Count + added > _children.Length) Array.Resize(ref _children, Math.Min(Capacity, Count + Math.Max(added, GrowthStep)));
+        Count += added;
     }
 }

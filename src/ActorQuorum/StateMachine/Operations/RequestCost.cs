@@ -50,7 +50,7 @@ internal ref struct RequestCost
         !Command.TryDecode(command, out var kind, out var request) || NeedsSpace(kind, request);
 
     public static bool NeedsSpace(CommandKind kind, ReadOnlyMemory<byte> request) =>
-        kind is CommandKind.Put or CommandKind.LeaseGrant or CommandKind.Process or CommandKind.Append
+        kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.LeaseGrant or CommandKind.Process or CommandKind.Append
         || (kind == CommandKind.Txn && TxnFields.Parse(request, out var txn) is null && txn.MaxPuts > 0 && !txn.HasConflict());
 
     /// <summary>An invalid query is cheap, because it is refused at once.</summary>

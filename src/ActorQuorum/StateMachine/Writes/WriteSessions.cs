@@ -104,7 +104,7 @@ internal sealed class WriteSessions
             var owner = source.ReadNumber() is > 0 and var size ? Encoding.UTF8.GetString(source.ReadBytes(size - 1, "an owner")) : null;
             var (floor, horizon, lastUse) = (source.ReadNumber(), source.ReadNumber(), source.ReadNumber());
             var session = new Session(id, owner) { Floor = floor, Horizon = horizon, LastUse = lastUse };
-            if (session.LastUse <= (table._byLastUse.Last?.Value.LastUse ?? 0) || table._byId.Count == MaxSessions
+            if (session.LastUse < (table._byLastUse.Last?.Value.LastUse ?? 1) || table._byId.Count == MaxSessions
                 || !table._byId.TryAdd(id, table._byLastUse.AddLast(session)))
                 throw source.Damaged("its write sessions are out of order, repeated or too many");
             table._sum += session.Hash;

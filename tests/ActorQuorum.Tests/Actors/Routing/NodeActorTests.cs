@@ -332,7 +332,11 @@ public sealed class NodeActorTests
     {
         _node.Turn(NodeRig.Self);
         for (var i = 1; i <= requests + 1; i++)
+        {
             _node.Tell(new FromPeer(NodeRig.Other, new Forward(i, RequestKind.Command, NodeRig.Put(bytesEach), TimeSpan.FromSeconds(7))));
+            _node.Advance(Round.SlowTime);
+        }
+
         var refused = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ForwardReply>();
         refused.RequestId.ShouldBe(requests + 1);
         refused.Error.ShouldBe(QuorumError.Overloaded);

@@ -63,6 +63,8 @@ internal sealed class NodeRig
 
     public PendingRequests Pending { get; }
 
+    public ActorHost Context => _rig.Context;
+
     public Replica Node { get; }
 
     public RecordedPeers Peers { get; } = new();
@@ -118,6 +120,12 @@ internal sealed class NodeRig
 
     /// <summary>Returns the ids of the membership changes that were sent to the core since the last call.</summary>
     public long[] TakeChanges() => [.. TakeInputs<ChangeMembers>().Select(change => change.RequestId)];
+
+    /// <summary>Ends the write to the log, as the disk thread does.</summary>
+    public void EndLogWrite()
+    {
+        if (Context.LogWrite.End(Context.Now)) Tell(RoundEnded.Instance);
+    }
 
     /// <summary>Advances the time and sends a tick.</summary>
     public void Advance(TimeSpan time)

@@ -104,5 +104,10 @@ public sealed class PendingGrowthTests
     private void SetSize(long sizeBytes) =>
         _rig.Node.View.State = _rig.Node.View.State with { AppliedTerm = _rig.Term, QuotaBytes = 1_000_000, SizeBytes = sizeBytes };
 
-    private (Request Request, RecordedReply Reply) Send(ReadOnlyMemory<byte> command) => _rig.Ask(RequestKind.Command, command, null);
+    private (Request Request, RecordedReply Reply) Send(ReadOnlyMemory<byte> command)
+    {
+        var sent = _rig.Ask(RequestKind.Command, command, null);
+        _rig.Advance(Round.SlowTime);
+        return sent;
+    }
 }

@@ -27,8 +27,10 @@ public sealed class RequestInboxTests
         requests.Count(inbox.Add).ShouldBe(1);
         node.Tell(new RequestCancelled(requests[^1]));
         node.Tell(inbox);
+        node.Advance(Round.SlowTime);
 
-        node.Election.Select(work => ((ElectionWork)work).Messages.Length).ShouldBe([8, 8, 3]);
+        // The later turns share the second round.
+        node.Election.Select(work => ((ElectionWork)work).Messages.Length).ShouldBe([8, 11]);
         node.TakeProposalIds().ShouldBe(requests[..^1].Select(request => request.Id));
         inbox.Add(requests[0]).ShouldBeTrue("an emptied inbox must be sent again");
     }

@@ -4,6 +4,8 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
@@ -43,14 +45,24 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
             writes.Applied(entry, _store.Apply(entry.Index, entry.Payload), _store.Revision != before);
         if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (_store.Revision == before) return;
+
+        // Each put of a batch has its own revision.
+        if (PutBatch.Is(entry.Payload.Span))
+            for (var revision = before + 1; revision < _store.Revision; revision++)
+                Compare(revision, _store.View.Keys.Scan(s_all, revision));
+        Compare(_store.Revision, _store.View.Keys.Scan(s_all));
+    }
+
+    private void Compare(long revision, LiveKeys keys)
+    {
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
-        foreach (var slot in _store.View.Keys.Scan(s_all))
+        foreach (var slot in keys)
             if (!Horizon.IsJournal(slot.Key) && slot.Key.Length <= MaxWatchedKeyBytes)
                 content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {
             var (old, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));
-            if (old != now) _all.Add(new(_store.Revision, key, now.Item2, old.Value));
+            if (old != now) _all.Add(new(revision, key, now.Item2, old.Value));
         }
 
         _content = content;

@@ -1,0 +1,123 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Actors.Routing;
+
+/// <summary>
+/// Gathers commands while a round is under way, and then passes them on in order (docs/internals/architecture.md, "Rounds"). Plain puts
+/// of this node's callers leave as batches. A leader's round ends when its last command is applied. A follower's round is a write to its
+/// log, so its commands travel with the acknowledgement.
+/// </summary>
+/// <param name="context">The clock, and the write to the log.</param>
+/// <param name="node">The limits and the feature level.</param>
+/// <param name="pending">Takes the requests when they leave.</param>
+/// <param name="route">Routes a pending request.</param>
+internal sealed class NextRound(ActorHost context, Replica node, PendingRequests pending, Action<Request> route)
+{
+    /// <summary>Beyond these limits, the cost of a round is small beside that of its commands.</summary>
+    private const int MaxCommands = 1024;
+    private const int MaxBytes = 128 << 10;
+
+    private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, node.Options.Limits.RequestSizeBytes);
+    private readonly Round _proposed = new();
+    private readonly List<Request> _commands = [];
+    private readonly List<Request> _puts = [];
+    private int _sizeBytes;
+    private int _putBytes;
+    private long _lastProposedId;
+
+    /// <summary>The last command of the leader's round, or zero.</summary>
+    private long _roundEndId;
+
+    public void Add(Request command)
+    {
+        command.Deadline = context.Now + command.Timeout;
+        _commands.Add(command);
+        _sizeBytes += command.Payload.Length;
+        if (_commands.Count >= MaxCommands || _sizeBytes >= MaxBytes) Release();
+    }
+
+    public void OnProposed(long requestId) => _lastProposedId = requestId;
+
+    /// <summary>Called when a command was applied, replaced or refused.</summary>
+    public void OnEnded(long requestId)
+    {
+        if (requestId != _roundEndId) return;
+        _roundEndId = 0;
+        _proposed.End(context.Now);
+    }
+
+    public void EndTurn(MemberId leader)
+    {
+        if (_commands.Count > 0 && !MustWait(leader)) Release();
+        if (_roundEndId == 0 && _lastProposedId != 0)
+        {
+            _roundEndId = _lastProposedId;
+            _proposed.Begin(context.Now);
+        }
+
+        _lastProposedId = 0;
+    }
+
+    public void FailAll(QuorumError error, string message)
+    {
+        foreach (var command in _commands) command.ReplyTo.Fail(error, message);
+        _commands.Clear();
+        _sizeBytes = 0;
+    }
+
+    private void Release()
+    {
+        // A batch stays pending until all its callers have given up, so they could exceed the limits of the node.
+        var formsBatches = _commands.Count > 1 && !pending.IsFull && node.View.State.View.Level >= FeatureLevel.PutBatches;
+        foreach (var command in _commands)
+        {
+            if (command.IsCancelled) continue;
+            if (formsBatches && !command.IsForwarded && PutBatch.CanContain(command.Payload))
+            {
+                AddPut(command);
+                continue;
+            }
+
+            if (!command.IsForwarded) SendPuts();
+            Send(command, command.Deadline);
+        }
+
+        SendPuts();
+        _commands.Clear();
+        _sizeBytes = 0;
+    }
+
+    private bool MustWait(MemberId leader)
+    {
+        if (leader.IsNone) return false;
+        var round = leader == node.Self ? _proposed : context.LogWrite;
+        return round.TryAwait(context.Now);
+    }
+
+    private void AddPut(Request put)
+    {
+        var sizeBytes = PutBatch.Measure(put.Payload);
+        var isFull = _puts.Count == PutBatch.MaxPuts || _putBytes + sizeBytes > _maxBatchBytes;
+        if (isFull || (_puts.Count > 0 && put.Timeout != _puts[0].Timeout)) SendPuts();
+        _puts.Add(put);
+        _putBytes += sizeBytes;
+    }
+
+    private void SendPuts()
+    {
+        if (_puts.Count == 0) return;
+        Send(_puts is [var only] ? only : BatchReply.CreateRequest(CollectionsMarshal.AsSpan(_puts)), _puts[0].Deadline);
+        _puts.Clear();
+        _putBytes = 0;
+    }
+
+    private void Send(Request request, TimeSpan deadline)
+    {
+        pending.Add(request, deadline - request.Timeout);
+        route(request);
+    }
+}

@@ -1,0 +1,56 @@
+using System.Diagnostics;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>Gives each put of a batch its own result.</summary>
+internal sealed class BatchReply(Request[] puts, byte[] buffer) : IReplyTo
+{
+    private byte[]? _unnumbered = buffer;
+    private int _cancelled;
+
+    public ReadOnlySpan<Request> Puts => puts;
+
+    public static Request CreateRequest(ReadOnlySpan<Request> puts)
+    {
+        var buffer = PutBatch.Encode(puts, static put => put.Payload, roomBytes: WriteEnvelope.NumberBytes);
+        var command = buffer.AsMemory(WriteEnvelope.NumberBytes);
+        var batch = new Request(puts[0].Kind, Consistency.Linearizable, command, puts[0].Timeout, new BatchReply([.. puts], buffer));
+        foreach (var put in puts) put.Batch = batch;
+        return batch;
+    }
+
+    /// <summary>Returns the command with room for its number. That works only once, because a numbered command must not change.</summary>
+    public byte[]? TakeUnnumbered() => Interlocked.Exchange(ref _unnumbered, null);
+
+    /// <summary>Counts a cancelled put, and returns whether it was the last one with a caller.</summary>
+    public bool Cancel() => ++_cancelled == puts.Length;
+
+    public void Answer(CommandResult result)
+    {
+        if (result.IsSuccess)
+        {
+            var results = PutResults.Decode(result, puts.Length);
+            for (var i = 0; i < puts.Length; i++) puts[i].ReplyTo.Answer(results[i]);
+        }
+        else if (result.Error!.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal))
+        {
+            // Only a batch with refused puts has an answer that can be lost.
+            Fail(QuorumError.OutcomeUnknown, "the put's result was lost, and it may have been refused; read the data before you retry");
+        }
+        else
+        {
+            foreach (var put in puts) put.ReplyTo.Answer(result);
+        }
+    }
+
+    public void AnswerFrom(KeyValueView view) => throw new UnreachableException("a batch of puts is not a query");
+
+    public void Fail(QuorumError error, string message)
+    {
+        foreach (var put in puts) put.ReplyTo.Fail(error, message);
+    }
+}

@@ -1,0 +1,95 @@
+using System.Buffers.Binary;
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// Reads and writes <see cref="CommandKind.PutBatch"/>: puts that a node has received together. Each put is a whole command, with its
+/// caller and its client's number, after a length of two bytes. Only plain puts are allowed, because they read no value and no lease.
+/// </summary>
+internal struct PutBatch(ReadOnlyMemory<byte> request)
+{
+    /// <summary>Nothing interrupts a batch while it is applied.</summary>
+    public const int MaxPuts = 256;
+
+    /// <summary>Limits the whole command, so that a batch is a small request everywhere.</summary>
+    public const int MaxBytes = 15 << 10;
+
+    /// <summary>A larger put gains little from a batch.</summary>
+    private const int MaxPutBytes = 2 << 10;
+
+    private const int LengthBytes = sizeof(ushort);
+
+    private static readonly ReadOnlyMemory<byte> s_prefix = Command.Encode(CommandKind.PutBatch, [], Caller.Process);
+
+    private ReadOnlyMemory<byte> _rest = request;
+
+    /// <summary>A command. It is empty if the batch ends in the middle of it.</summary>
+    public ReadOnlyMemory<byte> Current { get; private set; }
+
+    public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.PutBatch, ..];
+
+    /// <summary>Returns how many commands a command stands for.</summary>
+    public static int CountIn(ReadOnlyMemory<byte> command) =>
+        Is(command.Span) && Command.TryDecode(command, out _, out var request) ? new PutBatch(request).Count() : 1;
+
+    /// <summary>The leader admits the puts of a journal by their keys, so these stay alone.</summary>
+    public static bool CanContain(ReadOnlyMemory<byte> command) =>
+        command.Length <= MaxPutBytes && TryRead(command, out var put) && !Horizon.IsJournal(put.Fields.Key.Span);
+
+    /// <summary>Returns false unless the command is a plain put.</summary>
+    public static bool TryRead(ReadOnlyMemory<byte> command, out BatchedPut put)
+    {
+        put = default;
+        if (command.Span is not [_, (byte)CommandKind.Put, ..]) return false;
+        var envelope = WriteEnvelope.Open(command, out _);
+        if (!envelope.Key.IsEmpty || !Command.TryDecode(command, out _, out var request, out var caller)) return false;
+        if (PutFields.Read(request, out var fields) is not null) return false;
+        put = new(envelope.Number, caller, request, fields);
+        return fields is { Lease: 0, WantsPrevious: false, NeedsPrevious: false };
+    }
+
+    /// <summary>Returns what a put adds to the size of a batch.</summary>
+    public static int Measure(ReadOnlyMemory<byte> put) => LengthBytes + put.Length;
+
+    /// <summary>Returns the command, after <paramref name="roomBytes"/> of free room.</summary>
+    public static byte[] Encode<T>(ReadOnlySpan<T> puts, Func<T, ReadOnlyMemory<byte>> getCommand, int roomBytes = 0)
+    {
+        var sizeBytes = roomBytes + Command.PrefixBytes;
+        foreach (var put in puts) sizeBytes += Measure(getCommand(put));
+        var batch = new byte[sizeBytes];
+        s_prefix.Span.CopyTo(batch.AsSpan(roomBytes));
+        var rest = batch.AsSpan(roomBytes + Command.PrefixBytes);
+        foreach (var put in puts)
+        {
+            var command = getCommand(put);
+            BinaryPrimitives.WriteUInt16LittleEndian(rest, checked((ushort)command.Length));
+            command.Span.CopyTo(rest[LengthBytes..]);
+            rest = rest[Measure(command)..];
+        }
+
+        return batch;
+    }
+
+    public readonly int Count()
+    {
+        var count = 0;
+        foreach (var _ in this) count++;
+        return count;
+    }
+
+    public readonly PutBatch GetEnumerator() => this;
+
+    public bool MoveNext()
+    {
+        if (_rest.IsEmpty) return false;
+        var isWhole = BinaryPrimitives.TryReadUInt16LittleEndian(_rest.Span, out var length) && length <= _rest.Length - LengthBytes;
+        Current = isWhole ? _rest.Slice(LengthBytes, length) : default;
+        _rest = isWhole ? _rest[(LengthBytes + length)..] : default;
+        return true;
+    }
+}
+
+/// <summary>The parts of one put in a batch. <paramref name="Number"/> is set if the client has numbered the put.</summary>
+internal readonly record struct BatchedPut(WriteNumber? Number, Caller Caller, ReadOnlyMemory<byte> Request, PutFields Fields);

@@ -1,0 +1,71 @@
+using System.Text;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.StateMachine.Operations;
+
+/// <summary>
+/// The results of a <see cref="PutBatch"/>, as the payload of one result. A put that has made the next revision is not listed, so the
+/// payload is usually empty. Every other put is a protobuf field 1 with these fields: 1 its position, 2 its code, 3 its revision, and
+/// 4 its error, unless that is the error of the put listed before it.
+/// </summary>
+internal static class PutResults
+{
+    private const uint Length = (uint)WireType.Length;
+
+    public static ReadOnlyMemory<byte> Encode(List<(int Position, CommandResult Result)>? exceptions)
+    {
+        if (exceptions is null) return default;
+        using var payload = new MemoryStream();
+        string? lastError = null;
+        foreach (var (position, result) in exceptions)
+        {
+            var error = result.Error is null || result.Error == lastError ? [] : Encoding.UTF8.GetBytes(result.Error);
+            lastError = result.Error ?? lastError;
+            var buffer = new byte[error.Length + 32];
+            var fields = new WireWriter(buffer);
+            fields.Number(1, position);
+            fields.Number(2, result.Code);
+            fields.Number(3, result.Revision);
+            fields.Bytes(4, error);
+            var item = new byte[WireWriter.LengthFieldSize(fields.Position)];
+            new WireWriter(item).Bytes(1, buffer.AsSpan(0, fields.Position));
+            payload.Write(item);
+        }
+
+        return payload.ToArray();
+    }
+
+    /// <summary>Returns the result of each put, given the successful result of their batch.</summary>
+    public static CommandResult[] Decode(CommandResult batch, int count)
+    {
+        var results = new CommandResult[count];
+        var listed = 0;
+        string? lastError = null;
+        var reader = new WireReader(batch.Payload.Span);
+        for (; reader.Next(); listed++) ReadException(reader.Bytes(batch.Payload), results, ref lastError);
+        var revision = batch.Revision - (count - listed);
+        foreach (ref var result in results.AsSpan()) result ??= new(0, null, ++revision, default);
+        return results;
+    }
+
+    private static void ReadException(ReadOnlyMemory<byte> item, CommandResult[] results, ref string? lastError)
+    {
+        var position = 0L;
+        var code = 0;
+        var revision = 0L;
+        var reader = new WireReader(item.Span);
+        while (reader.Next())
+        {
+            switch (reader.Tag)
+            {
+                case 1 << 3: position = reader.Number(); break;
+                case 2 << 3: code = (int)reader.Number(); break;
+                case 3 << 3: revision = reader.Number(); break;
+                case 4 << 3 | Length: lastError = Encoding.UTF8.GetString(reader.Bytes(item).Span); break;
+                default: reader.Skip(); break;
+            }
+        }
+
+        results[position] = new(code, code == 0 ? null : lastError, revision, default);
+    }
+}

@@ -1,0 +1,77 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>
+/// Applies a <see cref="PutBatch"/>. Each put has the effect and the result that it would have in an entry of its own. A snapshot cannot
+/// stand in the middle of an entry, so all reading happens first, in <see cref="FindReplaced"/>. Nothing can then interrupt the puts.
+/// </summary>
+internal struct PutRun(KeyIndex keys, AuthState auth, AlarmSet alarms, PastWrites writes, long revision)
+{
+    private List<(int Position, CommandResult Result)>? _exceptions;
+    private int _position;
+
+    public long Revision { get; private set; } = revision;
+
+    /// <summary>Returns the live version in the older runs for each put. The array is empty if no put has one.</summary>
+    /// <exception cref="Durability.Values.ValueUnavailableException">A block of an index file is not available.</exception>
+    public static KeyVersion?[] FindReplaced(KeyIndex keys, PutBatch batch)
+    {
+        if (!keys.HasFiles) return [];
+        KeyVersion?[] replaced = [];
+        var position = 0;
+        foreach (var command in batch)
+        {
+            if (PutBatch.TryRead(command, out var put) && keys.FindBelowTree(put.Fields.Key.Span) is { } version)
+            {
+                if (replaced.Length == 0) replaced = new KeyVersion?[batch.Count()];
+                replaced[position] = version;
+            }
+
+            position++;
+        }
+
+        return replaced;
+    }
+
+    public CommandResult Execute(long index, PutBatch batch, ReadOnlySpan<KeyVersion?> replaced)
+    {
+        foreach (var command in batch)
+        {
+            var exception = PutBatch.TryRead(command, out var put)
+                ? PutOnce(index, put, replaced.IsEmpty ? null : replaced[_position])
+                : Refusal.MalformedMessage.At(Revision);
+            if (exception is not null) (_exceptions ??= []).Add((_position, exception));
+            _position++;
+        }
+
+        return new(0, null, Revision, PutResults.Encode(_exceptions));
+    }
+
+    /// <summary>Returns null if the put has made the next revision.</summary>
+    private CommandResult? PutOnce(long index, in BatchedPut put, KeyVersion? replaced)
+    {
+        if (put.Number is null) return Put(put, replaced);
+        var attempt = new WriteAttempt(put.Caller.User ?? "", put.Number, Keyed: null);
+        if (writes.Find(attempt, isAuthenticated: false) is { } earlier) return earlier;
+        if ((writes.Check(attempt, index) ?? AccessRules.CheckUser(auth, put.Caller)) is { } refusal) return refusal.At(Revision);
+        var failure = Put(put, replaced);
+        writes.Add(attempt, index, failure ?? new(0, null, Revision, default));
+        return failure;
+    }
+
+    private CommandResult? Put(in BatchedPut put, KeyVersion? replaced)
+    {
+        var refusal = AccessRules.Check(auth, put.Caller, CommandKind.Put, put.Request, keys)
+            ?? alarms.Restrict(CommandKind.Put, put.Request);
+        if (refusal is not null) return refusal.At(Revision);
+        keys.PutOver(replaced, put.Fields.Key.Span, put.Fields.Value, ++Revision);
+        keys.History.Close();
+        return null;
+    }
+}
