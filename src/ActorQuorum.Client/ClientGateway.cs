@@ -36,6 +36,7 @@ internal sealed class ClientGateway : IStoreGateway
     private readonly RetriedWrites _writes;
     private readonly StartRevisions _starts;
     private readonly SharedWatches _watches;
+    private readonly Func<ByteString, CommandResult> _readAnswer;
     private long _term;
 
     public ClientGateway(EndpointGroup endpoints, TimeSpan timeout, WatchBuffers? buffers = null)
@@ -43,6 +44,7 @@ internal sealed class ClientGateway : IStoreGateway
         _endpoints = endpoints;
         _timeout = timeout;
         _writes = new(endpoints);
+        _readAnswer = ReadAnswer;
         _starts = new(ReadRevisionAsync);
         _watches = new(endpoints, _starts, buffers ?? new());
     }
@@ -80,12 +82,13 @@ internal sealed class ClientGateway : IStoreGateway
     {
         var (kind, request) = Open(command);
         var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
-        if (kind == CommandKind.Process) return WriteAsync(EtcdMethods.Process, answer => new(0, null, 0, answer.Result.Memory));
-        if (kind == CommandKind.Append) return WriteJournalAsync(EtcdMethods.Append, message, cancellationToken);
-        if (kind == CommandKind.DeleteEvents) return WriteJournalAsync(EtcdMethods.DeleteEvents, message, cancellationToken);
-        if (kind == CommandKind.TrimEvents) return WriteJournalAsync(EtcdMethods.TrimEvents, message, cancellationToken);
+        var isJournal = kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents;
         var method = kind switch
         {
+            CommandKind.Process => EtcdMethods.Process,
+            CommandKind.Append => EtcdMethods.Append,
+            CommandKind.DeleteEvents => EtcdMethods.DeleteEvents,
+            CommandKind.TrimEvents => EtcdMethods.TrimEvents,
             CommandKind.Put => s_put,
             CommandKind.DeleteRange => s_deleteRange,
             CommandKind.Txn => s_txn,
@@ -93,16 +96,18 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
         };
-        return WriteAsync(method, ReadAnswer);
-
-        Task<CommandResult> WriteAsync<T>(Method<ByteString, T> write, Func<T, CommandResult> read)
-            where T : class =>
-            ReadAsync(
-                _writes.CallAsync(
-                    (node, options) => node.Calls.AsyncUnaryCall(write, null, options, message), key, _timeout,
-                    isNewMethod: false, cancellationToken),
-                read, isWrite: true);
+        var writing = _writes.CallAsync(
+            (node, options) => node.SmallCalls.Start(kind, method, message, options), isJournal ? default : key, _timeout,
+            isNewMethod: isJournal, cancellationToken);
+        var read = isJournal ? ReadJournalAnswer : kind == CommandKind.Process ? ReadProcessAnswer : _readAnswer;
+        return ReadAsync(writing, read, isWrite: true);
     }
+
+    private static CommandResult ReadJournalAnswer(ByteString answer) =>
+        new(0, null, 0, JournalResponse.Parser.ParseFrom(answer).Refused.Memory);
+
+    private static CommandResult ReadProcessAnswer(ByteString answer) =>
+        new(0, null, 0, ProcessResponse.Parser.ParseFrom(answer).Result.Memory);
 
     private Task<CommandResult> SendQueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
@@ -110,8 +115,8 @@ internal sealed class ClientGateway : IStoreGateway
         return kind switch
         {
             CommandKind.Range when consistency == Consistency.Serializable =>
-                SendAsync(s_range, (byte[])[.. request.Span, .. s_serializable], cancellationToken),
-            CommandKind.Range => SendAsync(s_range, request, cancellationToken),
+                RangeAsync((byte[])[.. request.Span, .. s_serializable], needsLeader: false, cancellationToken),
+            CommandKind.Range => RangeAsync(request, needsLeader: true, cancellationToken),
             CommandKind.LeaseKeepAlive => KeepAliveAsync(request, cancellationToken),
             CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => TimeToLiveAsync(request, cancellationToken),
             CommandKind.Leases => SendAsync(s_leases, request, cancellationToken),
@@ -148,13 +153,6 @@ internal sealed class ClientGateway : IStoreGateway
 
     private static CommandResult NoSuchLease(long revision) => new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, revision, default);
 
-    private Task<CommandResult> WriteJournalAsync(
-        Method<JournalRequest, JournalResponse> method, ByteString batch, CancellationToken cancellationToken) => ReadAsync(
-        _writes.CallAsync(
-            (node, options) => node.Calls.AsyncUnaryCall(method, null, options, new() { Batch = batch }), key: default, _timeout,
-            isNewMethod: true, cancellationToken),
-        answer => new(0, null, 0, answer.Refused.Memory), isWrite: true);
-
     private CommandResult ReadAnswer(ByteString answer)
     {
         var header = s_headerParser.ParseFrom(answer).Header ?? new();
@@ -166,7 +164,16 @@ internal sealed class ClientGateway : IStoreGateway
         Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, CancellationToken cancellationToken) =>
         CallAsync(
             (node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
-            ReadAnswer, cancellationToken);
+            _readAnswer, cancellationToken);
+
+    private Task<CommandResult> RangeAsync(ReadOnlyMemory<byte> request, bool needsLeader, CancellationToken cancellationToken)
+    {
+        var message = UnsafeByteOperations.UnsafeWrap(request);
+        var reading = _endpoints.CallAsync(
+            (node, options) => node.SmallCalls.Start(CommandKind.Range, s_range, message, options), isWrite: false, needsLeader, _timeout,
+            cancellationToken);
+        return ReadAsync(reading, _readAnswer, isWrite: false);
+    }
 
     private Task<CommandResult> KeepAliveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {

@@ -35,7 +35,7 @@ public sealed class QuorumClient : IDisposable
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.RequestTimeout, TimeSpan.Zero, nameof(options));
         var tls = TlsClient.Read(options.AuthorityFile, options.CertificateFile, options.KeyFile, TlsSettingNames.Default);
         var login = options.User is { } user ? new Login(user, options.Password ?? "", TimeProvider.System) : null;
-        _endpoints = new([.. addresses.Select(address => new Endpoint(address, login, tls))], login is not null);
+        _endpoints = new([.. addresses.Select(address => new Endpoint(address, login, tls))], login is not null, options.PrefersLeader);
         var gateway = new TracedGateway(new ClientGateway(_endpoints, options.RequestTimeout), _endpoints);
         (Store, Leases) = (new(gateway), new(gateway));
     }

@@ -7,6 +7,7 @@ using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
+using ActorQuorum.Server.Streamed;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -43,7 +44,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var leader = new LeaderRequirement(node, time);
         Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
         _metrics = new(node, metrics, Budget);
-        _services = new(node, limits, server, messageLimitBytes, Budget, admin, isTls, Calls, time, log);
+        _services = new(node, limits, server, messageLimitBytes, Budget, admin, isTls, Calls, Instruments, time, log);
         RequestServices = _services.Provider;
         _routes = _services.BuildRoutes();
         _grpc = new(
@@ -75,7 +76,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
         if (route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null))
             return route.StoreKind is not null ? _direct.HandleAsync(context, route)
-                : route.Method.Type == MethodType.Unary && !IsWaitingCall(route.Method.FullName) ? HandleShortCallAsync(context, route)
+                : IsShort(route.Method) ? HandleShortCallAsync(context, route)
                 : HandleLongCallAsync(context, route);
         return IsLongJsonCall(request.Path.Value!) ? HandleLongCallAsync(context, route: null) : HandleShortCallAsync(context, route: null);
     }
@@ -105,6 +106,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _openWarning.Dispose();
         Calls.Dispose();
     }
+
+    /// <summary>A stream of calls ends by itself when the node begins to stop, and its last calls may finish like unary ones.</summary>
+    private static bool IsShort(IMethod method) =>
+        method.Type == MethodType.Unary ? !IsWaitingCall(method.FullName) : method.FullName == CallService.Method;
 
     /// <summary>Whether a unary method can wait without a limit.</summary>
     private static bool IsWaitingCall(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";

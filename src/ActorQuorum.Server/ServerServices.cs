@@ -12,7 +12,9 @@ using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Locks;
+using ActorQuorum.Server.Metrics;
 using ActorQuorum.Server.Solo;
+using ActorQuorum.Server.Streamed;
 using ActorQuorum.Server.Watches;
 using Grpc.AspNetCore.Server;
 using Grpc.AspNetCore.Server.Model;
@@ -34,6 +36,7 @@ internal sealed class ServerServices : IDisposable
     private const int LeaseMessageBytes = 1 << 10;
     private const int HealthMessageBytes = 1 << 10;
     private const int WatchMessageBytes = 64 << 10;
+    private const int CallsMessageBytes = 64 << 10;
 
     private readonly ServiceCollection _registrations = new();
     private readonly List<Action<IEndpointRouteBuilder>> _endpoints = [];
@@ -43,7 +46,7 @@ internal sealed class ServerServices : IDisposable
 
     public ServerServices(
         IQuorumNode node, LimitOptions limits, ServerOptions server, int messageLimitBytes, MemoryBudget budget, AdminAddress? admin,
-        bool? isTls, CallDrain drain, TimeProvider time, ILogger log)
+        bool? isTls, CallDrain drain, ServerInstruments instruments, TimeProvider time, ILogger log)
     {
         Startup = new(node, limits.RequestTimeout, time);
         var access = new CallAccess(node, time, admin, log, Startup)
@@ -76,6 +79,8 @@ internal sealed class ServerServices : IDisposable
         }
 
         Add(new WriteService(node, access, memory), Etcd.Wire.Writes.BindService);
+        var streamed = new StreamedCalls(Keys, instruments, log);
+        Add(new CallService(streamed, access, Startup, drain, budget, Clients), Etcd.Wire.Calls.BindService);
         Add(new DebugService(node), Debug.Wire.Debug.BindService);
         _overview = new(node, access, time, isEmbedded: isTls is null);
         Add(_overview, Dashboard.Wire.Overview.BindService);
@@ -136,6 +141,7 @@ internal sealed class ServerServices : IDisposable
         _registrations.AddGrpc(options => Limit(options, messageLimitBytes).IgnoreUnknownServices = true)
             .AddServiceOptions<LeaseService>(options => Limit(options, LeaseMessageBytes))
             .AddServiceOptions<HealthService>(options => Limit(options, HealthMessageBytes))
+            .AddServiceOptions<CallService>(options => Limit(options, CallsMessageBytes))
             .AddServiceOptions<WatchService>(options => Limit(options, WatchMessageBytes));
 
         // Remove gRPC's default method provider, which would register all methods again without the interceptor.

@@ -70,6 +70,9 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public IReadOnlyList<MemberProblem> Problems { get; set; } = [];
 
+    /// <summary>Lets the blocked requests go on.</summary>
+    public void Release() => _released.SetResult();
+
     public ActorQuorum.Etcd.Examination Examine() => new();
 
     public long GetCapacityBytes() => 4242;

@@ -12,7 +12,7 @@ internal static class ConnectionString
     [
         nameof(QuorumClientOptions.Endpoints), nameof(QuorumClientOptions.User), nameof(QuorumClientOptions.Password),
         nameof(QuorumClientOptions.AuthorityFile), nameof(QuorumClientOptions.CertificateFile), nameof(QuorumClientOptions.KeyFile),
-        nameof(QuorumClientOptions.RequestTimeout),
+        nameof(QuorumClientOptions.RequestTimeout), nameof(QuorumClientOptions.PrefersLeader),
     ];
 
     /// <exception cref="ArgumentException">The text is invalid.</exception>
@@ -54,6 +54,9 @@ internal static class ConnectionString
             AuthorityFile = Get(nameof(QuorumClientOptions.AuthorityFile)),
             CertificateFile = Get(nameof(QuorumClientOptions.CertificateFile)),
             KeyFile = Get(nameof(QuorumClientOptions.KeyFile)),
+            PrefersLeader = bool.TryParse(Get(nameof(QuorumClientOptions.PrefersLeader)) ?? "true", out var prefersLeader)
+                ? prefersLeader
+                : throw new ArgumentException($"{origin} has an invalid PrefersLeader. Use true or false."),
         };
         if (options.Endpoints.Count == 0) throw new ArgumentException($"{origin} has no Endpoints. Add some, such as 127.0.0.1:2391.");
         if (options is { User: null, Password: not null }) throw new ArgumentException($"{origin} has a Password, but no User.");

@@ -54,6 +54,7 @@ internal sealed class Endpoint : IDisposable
         _maxAnswerBytes = maxAnswerBytes;
         _channel = OpenChannel();
         Calls = _channel.CreateCallInvoker();
+        SmallCalls = new(Calls);
     }
 
     public Uri Url { get; }
@@ -73,6 +74,8 @@ internal sealed class Endpoint : IDisposable
     }
 
     public CallInvoker Calls { get; }
+
+    public SmallCalls SmallCalls { get; }
 
     /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
     public CallInvoker WatchCalls

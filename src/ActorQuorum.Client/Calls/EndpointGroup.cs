@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using ActorQuorum.Etcd;
 using Grpc.Core;
 
@@ -11,13 +12,15 @@ namespace ActorQuorum.Client.Calls;
 /// </summary>
 /// <param name="endpoints">The endpoints in the order in which they are tried.</param>
 /// <param name="hasLogin">Whether the first call to an endpoint also logs in.</param>
-internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasLogin) : IDisposable
+/// <param name="prefersLeader">Whether requests go to the leader first, once it is found.</param>
+internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasLogin, bool prefersLeader = false) : IDisposable
 {
     private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(1);
 
     // Allows for the time that the server takes to hash the password.
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
+    private readonly LeaderSearch? _leaders = prefersLeader && endpoints.Count > 1 ? new(endpoints) : null;
     private volatile Endpoint? _preferred;
     private volatile Endpoint? _lastUsed;
     private long _answeredAt;
@@ -49,18 +52,40 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     /// <param name="timeout">The total timeout across all endpoints.</param>
     /// <param name="cancellationToken">Cancels the call. A write may still take effect.</param>
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
+    public Task<T> CallAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, TimeSpan timeout,
+        CancellationToken cancellationToken = default) =>
+        CallAsync(start, isWrite, needsLeader: isWrite, timeout, cancellationToken);
+
+    /// <summary>If <paramref name="needsLeader"/> is set, the answer can start a search for the leader.</summary>
     public async Task<T> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, TimeSpan timeout, CancellationToken cancellationToken = default)
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader, TimeSpan timeout,
+        CancellationToken cancellationToken)
     {
-        var startedAt = Stopwatch.GetTimestamp();
-        var recentlyUsed = Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _preferred : null;
-        var next = new Queue<Endpoint>(InOrder());
+        var request = new Request<T>(start, isWrite, needsLeader, Stopwatch.GetTimestamp(), timeout, cancellationToken);
+        var recentlyUsed = Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt), request.StartedAt) < s_probeTimeout ? _preferred : null;
+        if (recentlyUsed is null) return await TryInOrderAsync(request, tried: null, failed: null).ConfigureAwait(false);
+        try
+        {
+            return await SendAsync(recentlyUsed, request).ConfigureAwait(false);
+        }
+        catch (CallFailedException e) when (CanTryAnother(e.Failure, isWrite))
+        {
+            return await TryInOrderAsync(request, recentlyUsed, e).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Probes and tries the endpoints. The first round leaves out one that has just failed.</summary>
+    private async Task<T> TryInOrderAsync<T>(Request<T> request, Endpoint? tried, CallFailedException? failed)
+    {
+        var cancellationToken = request.CancellationToken;
+        var next = new Queue<Endpoint>(InOrder().Where(endpoint => endpoint != tried));
         Queue<Endpoint>? late = null;
         var useLongTimeout = false;
         var leaderless = new Queue<Endpoint>();
         var isLastPass = false;
-        var failures = new List<CallFailedException>();
-        CallFailedException? refusal = null;
+        List<CallFailedException> failures = failed is null ? [] : [failed];
+        var refusal = failed?.Failure == CallFailure.WrongEndpoint ? failed : null;
         RetryRounds? rounds = null;
         List<CallFailedException>? earlier = null;
         while (true)
@@ -70,10 +95,10 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                 if (isLastPass)
                 {
                     if (refusal is not null || TriesOnce) break;
-                    rounds ??= new(startedAt, timeout);
+                    rounds ??= new(request.StartedAt, request.Timeout);
                     var all = LastFailure = CallFailedException.Combine(failures);
                     if (!await rounds.WaitAsync(all, cancellationToken).ConfigureAwait(false)) break;
-                    (next, late, useLongTimeout, isLastPass, recentlyUsed) = (new(InOrder()), null, false, false, null);
+                    (next, late, useLongTimeout, isLastPass) = (new(InOrder()), null, false, false);
                     (earlier, failures) = (failures, []);
                 }
                 else if (late is not null && !useLongTimeout)
@@ -88,8 +113,8 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                 continue;
             }
 
-            if (endpoint != recentlyUsed && !isLastPass
-                && await ProbeAsync(endpoint, Remaining(), useLongTimeout, cancellationToken).ConfigureAwait(false)
+            if (!isLastPass
+                && await ProbeAsync(endpoint, request.Remaining, useLongTimeout, cancellationToken).ConfigureAwait(false)
                     is (var result, var failure)
                 && result != ProbeResult.Ready)
             {
@@ -102,15 +127,34 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
             try
             {
-                var answer = await SendAsync(endpoint).ConfigureAwait(false);
-                MarkResponsive(endpoint);
-                return answer;
+                return await SendAsync(endpoint, request).ConfigureAwait(false);
             }
-            catch (CallFailedException e) when (CanTryAnother(e.Failure, isWrite))
+            catch (CallFailedException e) when (CanTryAnother(e.Failure, request.IsWrite))
             {
-                Demote(endpoint);
                 failures.Add(e);
                 if (e.Failure == CallFailure.WrongEndpoint) refusal ??= e;
+            }
+        }
+
+        throw refusal ?? CallFailedException.Combine(failures, earlier);
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    private async ValueTask<T> SendAsync<T>(Endpoint endpoint, Request<T> request)
+    {
+        _lastUsed = endpoint;
+        for (var canLogIn = hasLogin; ; canLogIn = false)
+        {
+            try
+            {
+                var answer = await endpoint.CallAsync(request.Start, request.Remaining, request.CancellationToken).ConfigureAwait(false);
+                MarkResponsive(endpoint);
+                if (request.NeedsLeader) _leaders?.OnAnswered(endpoint);
+                return answer;
+            }
+            catch (CallFailedException e) when (canLogIn && Login.IsRejection(e.Message))
+            {
+                // The request had no effect, and the second attempt logs in again.
             }
             catch (Exception e) when (e is not CallFailedException { Failure: CallFailure.Refused })
             {
@@ -118,24 +162,6 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                 throw;
             }
         }
-
-        throw refusal ?? CallFailedException.Combine(failures, earlier);
-
-        async Task<T> SendAsync(Endpoint endpoint)
-        {
-            _lastUsed = endpoint;
-            try
-            {
-                return await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
-            }
-            catch (CallFailedException e) when (hasLogin && Login.IsRejection(e.Message))
-            {
-                // The request had no effect, and the second attempt logs in again.
-                return await endpoint.CallAsync(start, Remaining(), cancellationToken).ConfigureAwait(false);
-            }
-        }
-
-        TimeSpan Remaining() => timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
     }
 
     /// <summary>The endpoints in the order in which they are tried.</summary>
@@ -188,13 +214,14 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         endpoint.FailedAt = 0;
         LastFailure = null;
         Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
-        _preferred = endpoint;
+        _preferred = _leaders?.Leader ?? endpoint;
     }
 
     /// <summary>Moves an endpoint that failed to the end of the order.</summary>
     private void Demote(Endpoint endpoint)
     {
         endpoint.FailedAt = Stopwatch.GetTimestamp();
+        _leaders?.OnFailed(endpoint);
         if (_preferred == endpoint) _preferred = null;
     }
 
@@ -240,5 +267,13 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         return endpoint.CallAsync(
             static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Status, null, options, new StatusRequest()),
             useLongTimeout || share < maxTimeout ? share : maxTimeout, cancellationToken);
+    }
+
+    private readonly record struct Request<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> Start, bool IsWrite, bool NeedsLeader, long StartedAt, TimeSpan Timeout,
+        CancellationToken CancellationToken)
+    {
+        public TimeSpan Remaining =>
+            Timeout - Stopwatch.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
     }
 }

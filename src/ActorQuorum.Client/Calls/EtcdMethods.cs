@@ -5,7 +5,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>The methods that the client calls. All but four belong to etcd's API.</summary>
+/// <summary>The methods that the client calls. Most belong to etcd's API.</summary>
 internal static class EtcdMethods
 {
     private const string Package = "etcdserverpb.";
@@ -42,14 +42,18 @@ internal static class EtcdMethods
         MethodType.Unary, WritesService, nameof(OpenSession),
         CreateMarshaller(OpenSessionRequest.Parser), CreateMarshaller(OpenSessionResponse.Parser));
 
-    public static Method<ByteString, ProcessResponse> Process { get; } =
-        new(MethodType.Unary, WritesService, nameof(Process), s_encoded, CreateMarshaller(ProcessResponse.Parser));
+    public static Method<ByteString, ByteString> Process { get; } =
+        new(MethodType.Unary, WritesService, nameof(Process), s_encoded, s_encoded);
 
-    public static Method<JournalRequest, JournalResponse> Append => field ??= CreateForJournal(nameof(Append));
+    public static Method<CallBatch, AnswerBatch> Exchange => field ??= new(
+        MethodType.DuplexStreaming, "actorquorum.v1.Calls", nameof(Exchange),
+        CreateMarshaller(CallBatch.Parser), CreateMarshaller(AnswerBatch.Parser));
 
-    public static Method<JournalRequest, JournalResponse> DeleteEvents => field ??= CreateForJournal(nameof(DeleteEvents));
+    public static Method<ByteString, ByteString> Append => field ??= CreateForJournal(nameof(Append));
 
-    public static Method<JournalRequest, JournalResponse> TrimEvents => field ??= CreateForJournal(nameof(TrimEvents));
+    public static Method<ByteString, ByteString> DeleteEvents => field ??= CreateForJournal(nameof(DeleteEvents));
+
+    public static Method<ByteString, ByteString> TrimEvents => field ??= CreateForJournal(nameof(TrimEvents));
 
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
@@ -84,8 +88,14 @@ internal static class EtcdMethods
         where TResponse : class, IMessage<TResponse> =>
         new(type, Package + service, name, CreateMarshaller(requests), CreateMarshaller(responses));
 
-    private static Method<JournalRequest, JournalResponse> CreateForJournal(string name) =>
-        new(MethodType.Unary, WritesService, name, CreateMarshaller(JournalRequest.Parser), CreateMarshaller(JournalResponse.Parser));
+    /// <summary>The request is the batch of a <see cref="JournalRequest"/>, and the response stays encoded.</summary>
+    private static Method<ByteString, ByteString> CreateForJournal(string name)
+    {
+        var requests = Marshallers.Create(
+            static (ByteString batch) => new JournalRequest { Batch = batch }.ToByteArray(),
+            static bytes => JournalRequest.Parser.ParseFrom(bytes).Batch);
+        return new(MethodType.Unary, WritesService, name, requests, s_encoded);
+    }
 
     private static Marshaller<T> CreateMarshaller<T>(MessageParser<T> parser)
         where T : class, IMessage<T> =>

@@ -34,6 +34,12 @@ public sealed record QuorumClientOptions
     /// <summary>The timeout for a request, including retries on other nodes. The default is 10 seconds.</summary>
     public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(10);
 
+    /// <summary>
+    /// Whether a client that writes, or reads linearizably, moves to the leader. The default is true. Turn it off to stay with the first
+    /// endpoint, for example a near one that serves serializable reads.
+    /// </summary>
+    public bool PrefersLeader { get; init; } = true;
+
     /// <summary>Reads a connection string, such as <c>10.0.0.1:2391,10.0.0.2:2391;User=shop;Password=secret</c>.</summary>
     /// <param name="connectionString">The properties as pairs with semicolons between them. The endpoints need no name.</param>
     /// <returns>The settings.</returns>
@@ -51,7 +57,8 @@ public sealed record QuorumClientOptions
         builder.Append(CultureInfo.InvariantCulture, $"Endpoints = {string.Join(',', Endpoints.Select(EndpointAddress.HideSecrets))}")
             .Append(CultureInfo.InvariantCulture, $", User = {User}, Password = {(Password is null ? "" : "***")}")
             .Append(CultureInfo.InvariantCulture, $", AuthorityFile = {AuthorityFile}, CertificateFile = {CertificateFile}")
-            .Append(CultureInfo.InvariantCulture, $", KeyFile = {KeyFile}, RequestTimeout = {RequestTimeout}");
+            .Append(CultureInfo.InvariantCulture, $", KeyFile = {KeyFile}, RequestTimeout = {RequestTimeout}")
+            .Append(CultureInfo.InvariantCulture, $", PrefersLeader = {PrefersLeader}");
         return true;
     }
 }

@@ -32,6 +32,7 @@ internal sealed class CallAccess(
         ["/v3lockpb.Lock"] = Rule.Data,
         ["/v3electionpb.Election"] = Rule.Data,
         ["/actorquorum.v1.Writes"] = Rule.Data,
+        ["/actorquorum.v1.Calls"] = Rule.Data,
         ["/etcdserverpb.Auth"] = Rule.UserChange,
         ["/etcdserverpb.Cluster"] = Rule.MemberChange,
     }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();

@@ -30,12 +30,16 @@ internal static class WriteMetadata
             command = WriteEnvelope.AddKey(command.Span, key);
         }
 
-        if (!headers.TryGetValue(WriteEnvelope.NumberHeader, out var encoded)) return command;
-        return Decode(encoded.ToString(), WriteEnvelope.NumberHeader) is { Length: WriteNumber.SizeBytes } bytes
-            && WriteNumber.TryRead(bytes, out var number)
-                ? WriteEnvelope.AddNumber(command.Span, number)
-                : throw Invalid($"{WriteEnvelope.NumberHeader} is not a valid write number");
+        return headers.TryGetValue(WriteEnvelope.NumberHeader, out var encoded)
+            ? AddNumber(command, Decode(encoded.ToString(), WriteEnvelope.NumberHeader))
+            : command;
     }
+
+    /// <exception cref="RpcException">The number is invalid.</exception>
+    public static ReadOnlyMemory<byte> AddNumber(ReadOnlyMemory<byte> command, ReadOnlySpan<byte> encoded) =>
+        encoded.Length == WriteNumber.SizeBytes && WriteNumber.TryRead(encoded, out var number)
+            ? WriteEnvelope.AddNumber(command.Span, number)
+            : throw Invalid($"{WriteEnvelope.NumberHeader} is not a valid write number");
 
     /// <summary>gRPC sends binary metadata in base64, and usually without the padding.</summary>
     private static byte[] Decode(string text, string name)

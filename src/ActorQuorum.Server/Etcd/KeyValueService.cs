@@ -18,7 +18,7 @@ internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consist
 
 /// <summary>
 /// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
-/// <see cref="Prepare"/>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each throws to refuse the call.
+/// <c>Prepare</c>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each throws to refuse the call.
 /// </summary>
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
 {
@@ -33,14 +33,15 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     public StoreRequest Prepare(CommandKind kind, byte[] request, HttpContext http, bool isJson)
     {
         var read = Validate(kind, ref request);
-        var caller = access.GetCaller(http);
-        if (read == Consistency.Serializable) access.CheckUser(caller);
-        var bytes = Command.AddPrefix(request, kind, caller);
-        if (read is not null) return new(bytes, read, isJson);
+        var bytes = Encode(kind, request, read, access.GetCaller(http));
+        return new(read is null ? WriteMetadata.Wrap(bytes, http.Request.Headers) : bytes, read, isJson);
+    }
 
-        // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
-        if (bytes.Length > requestLimitBytes) throw ErrorTable.TooLarge.ToException();
-        return new(WriteMetadata.Wrap(bytes, http.Request.Headers), null, isJson);
+    /// <summary>Prepares a call of a stream, whose metadata does not apply to it.</summary>
+    public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
+    {
+        var read = Validate(kind, ref request);
+        return new(Encode(kind, request, read, caller), read, IsJson: false);
     }
 
     public ValueTask<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
@@ -60,11 +61,22 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         in StoreRequest request, CommandResult result, HttpContext http, CancellationToken cancellationToken) =>
         TryAnswer(request, result, http) is { } answer ? new(answer) : RepeatAsync(request, http, cancellationToken);
 
+    public AnswerHeader CreateHeader(CommandResult result) => AnswerHeader.Create(node, result.Revision);
+
     protected override async Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
     {
         var (http, cancellationToken) = (context.GetHttpContext(), context.CancellationToken);
         var request = Prepare(kind, message, http, isJson: context is GatewayCallContext);
         return await AnswerAsync(request, await SendAsync(request, cancellationToken), http, cancellationToken);
+    }
+
+    private ReadOnlyMemory<byte> Encode(CommandKind kind, byte[] request, Consistency? read, in Caller caller)
+    {
+        if (read == Consistency.Serializable) access.CheckUser(caller);
+        var bytes = Command.AddPrefix(request, kind, caller);
+
+        // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
+        return read is null && bytes.Length > requestLimitBytes ? throw ErrorTable.TooLarge.ToException() : bytes;
     }
 
     /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
@@ -119,6 +131,6 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         }
 
         // gRPC announces the length of the whole message. The gateway parses only what is written here.
-        return new(AnswerHeader.Create(node, result.Revision), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
+        return new(CreateHeader(result), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
     }
 }

@@ -28,6 +28,8 @@ internal sealed class DirectCalls(
 {
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
+    private static readonly StoreAnswer s_bare = new(default, default, 0);
+
     public async Task HandleAsync(HttpContext context, GrpcRoute route)
     {
         var (startedAt, body, aborted) = (Stopwatch.GetTimestamp(), context.Request.BodyReader, context.RequestAborted);
@@ -37,8 +39,9 @@ internal sealed class DirectCalls(
         instruments.RecordStart(route.Tally);
         try
         {
-            var read = IsOrdinary(context, out var timeout) ? await body.ReadAsync(aborted) : default(ReadResult?);
-            if (read is null || TryTake(body, read.Value.Buffer, ref takenBytes) is not { } message)
+            var isComplete = false;
+            if (!IsOrdinary(context, out var timeout)
+                || TryTake(body, await body.ReadAsync(aborted), ref takenBytes, out isComplete) is not { } message)
             {
                 isDirect = false;
                 await general.ContinueAsync(context, route, startedAt);
@@ -52,7 +55,7 @@ internal sealed class DirectCalls(
             }
 
             var cancellationToken = deadline?.Token ?? aborted;
-            if (!read.Value.IsCompleted) ExpectEnd(body, await body.ReadAsync(cancellationToken));
+            if (!isComplete) ExpectEnd(body, await body.ReadAsync(cancellationToken));
 
             // On a busy machine, the timer can be late.
             if (deadline is not null) GetTimeLeft(timeout, startedAt);
@@ -63,12 +66,15 @@ internal sealed class DirectCalls(
 
             // The node does not interrupt a query that is running.
             var result = await (deadline is null || request.Read is null ? sending : new(sending.AsTask().WaitAsync(cancellationToken)));
-            var answer = await keys.AnswerAsync(request, result, context, cancellationToken);
+
+            // The answer to most writes is only a header.
+            var isBare = result is { IsSuccess: true, Payload.IsEmpty: true };
+            var answer = isBare ? s_bare : await keys.AnswerAsync(request, result, context, cancellationToken);
 
             // Kestrel would buffer and copy what is written before the start.
             context.Response.ContentType = GrpcMiddleware.ContentType;
             await context.Response.StartAsync(CancellationToken.None);
-            route.Tally.RecordSent(Write(answer, context));
+            route.Tally.RecordSent(Write(isBare ? keys.CreateHeader(result) : answer.Header, answer, context));
             if (answer.WrittenBytes < answer.Payload.Length) await clients.WriteAsync(context, answer.Payload[answer.WrittenBytes..]);
             code = StatusCode.OK;
         }
@@ -104,13 +110,13 @@ internal sealed class DirectCalls(
     }
 
     /// <summary>Writes the message, or the start of a long one, and sets the status. Returns the size of the whole message.</summary>
-    private static int Write(StoreAnswer answer, HttpContext context)
+    private static int Write(in AnswerHeader header, StoreAnswer answer, HttpContext context)
     {
-        var (writer, headerBytes) = (context.Response.BodyWriter, answer.Header.FieldSize);
+        var (writer, headerBytes) = (context.Response.BodyWriter, header.FieldSize);
         var start = writer.GetSpan(PrefixBytes + headerBytes);
         start[0] = 0;
         BinaryPrimitives.WriteInt32BigEndian(start[1..], headerBytes + answer.Payload.Length);
-        answer.Header.WriteField(start.Slice(PrefixBytes, headerBytes));
+        header.WriteField(start.Slice(PrefixBytes, headerBytes));
         writer.Advance(PrefixBytes + headerBytes);
         if (answer.WrittenBytes > 0) writer.Write(answer.Payload.Span[..answer.WrittenBytes]);
         ((IHttpResponseTrailersFeature)context.Features[typeof(IHttpResponseTrailersFeature)]!).Trailers.GrpcStatus = "0";
@@ -129,8 +135,10 @@ internal sealed class DirectCalls(
     }
 
     /// <summary>Consumes the bytes if they are exactly one small, uncompressed message, for which the budget has room.</summary>
-    private byte[]? TryTake(PipeReader body, in ReadOnlySequence<byte> bytes, ref int takenBytes)
+    private byte[]? TryTake(PipeReader body, in ReadResult read, ref int takenBytes, out bool isComplete)
     {
+        isComplete = read.IsCompleted;
+        var bytes = read.Buffer;
         var length = bytes.Length - PrefixBytes;
         if (length > MemoryBudget.SmallBytes || bytes.FirstSpan is not [0, _, _, _, _, ..] first
             || BinaryPrimitives.ReadInt32BigEndian(first[1..]) != length || !budget.TryTakeRequest(length + MemoryBudget.CallBytes))

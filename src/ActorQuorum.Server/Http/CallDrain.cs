@@ -21,19 +21,30 @@ internal sealed class CallDrain : IDisposable
     public static readonly TimeSpan SendTime = TimeSpan.FromMilliseconds(300);
 
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _beginning = new();
     private readonly CancellationTokenSource _ending = new();
     private readonly CancellationToken _endingToken;
     private volatile bool _closesConnections;
     private int _shortCalls;
 
-    public CallDrain() => _endingToken = _ending.Token;
+    public CallDrain()
+    {
+        _endingToken = _ending.Token;
+        BegunToken = _beginning.Token;
+    }
+
+    /// <summary>Cancelled when <see cref="Begun"/> completes.</summary>
+    public CancellationToken BegunToken { get; }
 
     /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
     public Task Begun => _begun.Task;
 
     public bool IsEndingLongCalls => _endingToken.IsCancellationRequested;
 
-    public void Begin() => _begun.TrySetResult();
+    public void Begin()
+    {
+        if (_begun.TrySetResult()) _beginning.Cancel();
+    }
 
     /// <summary>From now on, each call asks its client to close the connection afterwards.</summary>
     public void CloseConnections() => _closesConnections = true;
@@ -89,7 +100,12 @@ internal sealed class CallDrain : IDisposable
         await call();
     }
 
-    public void Dispose() => _ending.Dispose();
+    public void Dispose()
+    {
+        Begin();
+        _beginning.Dispose();
+        _ending.Dispose();
+    }
 
     /// <summary>Replaces the status "cancelled", after which etcd's clients would give up their watches.</summary>
     private static void ReportStop(HttpContext context, bool isStream)

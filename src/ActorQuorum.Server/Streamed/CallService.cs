@@ -1,0 +1,81 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Http;
+using Grpc.Core;
+using Microsoft.AspNetCore.Http;
+
+namespace ActorQuorum.Server.Streamed;
+
+/// <summary>
+/// Serves many small calls over one stream (calls.proto). It handles only the ordinary case. Whenever a unary call would wait for the
+/// node's start or be refused a login, the stream ends, and the client sends its calls one by one.
+/// </summary>
+internal sealed class CallService(
+    StreamedCalls calls, CallAccess access, StartupGate startup, CallDrain drain, MemoryBudget budget, SlowClientGuard clients)
+    : Etcd.Wire.Calls.CallsBase
+{
+    public const string Method = "/actorquorum.v1.Calls/Exchange";
+
+    private static readonly WriteOptions s_bufferHint = new(WriteFlags.BufferHint);
+
+    public override async Task Exchange(
+        IAsyncStreamReader<CallBatch> requestStream, IServerStreamWriter<AnswerBatch> responseStream, ServerCallContext context)
+    {
+        var http = context.GetHttpContext();
+        if (FindCaller(http) is null) return;
+        var open = new OpenCalls(calls, budget);
+        using var reads = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, drain.BegunToken);
+        using var abort = context.CancellationToken.UnsafeRegister(static open => ((OpenCalls)open!).Abandon(), open);
+        var reading = ReadAsync(requestStream, open, http, reads.Token);
+        responseStream.WriteOptions = s_bufferHint;
+        try
+        {
+            for (var batch = new AnswerBatch(); batch is not null; batch = await open.TakeAnswersAsync())
+            {
+                await responseStream.WriteAsync(batch);
+                if (!await clients.WriteAsync(http, rest: default)) return;
+            }
+        }
+        finally
+        {
+            open.Abandon();
+            await reads.CancelAsync();
+            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        await reading;
+    }
+
+    private async Task ReadAsync(IAsyncStreamReader<CallBatch> requests, OpenCalls open, HttpContext http, CancellationToken stop)
+    {
+        try
+        {
+            while (await requests.MoveNext(stop) && FindCaller(http) is { } caller)
+            {
+                foreach (var call in requests.Current.Calls) open.Start(call, caller);
+                foreach (var id in requests.Current.Cancelled) open.Cancel(id);
+            }
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The node is stopping, or the stream has ended.
+        }
+        catch
+        {
+            open.Abandon();
+            throw;
+        }
+        finally
+        {
+            open.Close();
+        }
+    }
+
+    /// <summary>Returns null if the stream must end.</summary>
+    private Caller? FindCaller(HttpContext http) =>
+        drain.BegunToken.IsCancellationRequested || startup.IsStarting || startup.Progress is not null || access.NeedsLogin(http)
+            ? null
+            : access.GetCaller(http);
+}

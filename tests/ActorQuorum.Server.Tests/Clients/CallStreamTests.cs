@@ -1,0 +1,148 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Streamed;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Tests.Clients;
+
+/// <summary>One stream between a client and a server whose node the test controls.</summary>
+public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
+{
+    private readonly CallStream _stream = new(maxIdleTime: TimeSpan.FromHours(1));
+    private ServerRig _rig = null!;
+    private Endpoint _endpoint = null!;
+    private Task<bool> _running = null!;
+
+    public async Task InitializeAsync()
+    {
+        _rig = await ServerRig.OpenAsync();
+        _endpoint = new(_rig.Server.Address);
+        _running = _stream.RunAsync(_endpoint.Calls);
+        await Eventually.ShouldBeAsync(() => _stream.IsReady, "the node has accepted the stream");
+    }
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
+    {
+        _endpoint.Dispose();
+        await _rig.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_call_gets_the_response_or_the_error_of_its_unary_method()
+    {
+        var revisions = await Task.WhenAll(Enumerable.Range(0, 1000).Select(i => Start(CommandKind.Put, Put($"k{i}", 200)))).InTime();
+        var (found, missing) = (new RangeRequest { Key = Text("k7") }, new RangeRequest { Key = Text("k7"), Revision = 5000 });
+
+        revisions.Select(bytes => PutResponse.Parser.ParseFrom(bytes).Header.Revision)
+            .ShouldBe(Enumerable.Range(2, 1000).Select(i => (long)i));
+        RangeResponse.Parser.ParseFrom(await Start(CommandKind.Range, found).InTime())
+            .ShouldBe(await _endpoint.Calls.AsyncUnaryCall(EtcdMethods.Range, null, default, found));
+        (await FailAsync(Start(CommandKind.Range, missing))).Status
+            .ShouldBe((await FailAsync(_endpoint.Calls.AsyncUnaryCall(EtcdMethods.Range, null, default, missing).ResponseAsync)).Status);
+    }
+
+    [Fact]
+    public async Task An_error_of_the_node_keeps_its_reason()
+    {
+        _rig.Node.Failure = new QuorumException(QuorumError.NoSpace, "the disk of n2 is full");
+
+        Endpoint.GetMessage(await FailAsync(Start(CommandKind.Put, Put("a")))).ShouldBe($"{EtcdErrors.NoSpace}: the disk of n2 is full");
+    }
+
+    [Fact]
+    public async Task A_call_whose_answer_could_be_long_is_declined_without_effect()
+    {
+        await _endpoint.Calls.AsyncUnaryCall(EtcdMethods.Put, null, default, Put("large", 20_000));
+
+        (await Start(CommandKind.Range, new RangeRequest { Key = Text("large") }).InTime()).ShouldBeNull();
+        (await Start(CommandKind.Put, new PutRequest { Key = Text("large"), PrevKv = true }).InTime()).ShouldBeNull();
+        (await Start(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Text("large"), PrevKv = true }).InTime()).ShouldBeNull();
+        (await Start(CommandKind.Compact, new CompactionRequest { Revision = 2 }).InTime()).ShouldBeNull();
+        _rig.Node.Status.AppliedIndex.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task A_cancellation_or_a_deadline_ends_one_call_on_both_sides()
+    {
+        using var cancellation = new CancellationTokenSource();
+        _rig.Node.BlocksRequests = true;
+        var (cancelled, other) = (Start(CommandKind.Put, Put("a"), token: cancellation.Token), Start(CommandKind.Put, Put("b")));
+        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 2, "both calls wait");
+
+        await cancellation.CancelAsync();
+        var late = Start(CommandKind.Put, Put("c"), TimeSpan.FromMilliseconds(50));
+
+        (await FailAsync(cancelled)).StatusCode.ShouldBe(StatusCode.Cancelled);
+        (await FailAsync(late)).StatusCode.ShouldBe(StatusCode.DeadlineExceeded);
+        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 1, "the node has dropped both");
+        other.IsCompleted.ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_stopping_node_answers_the_calls_that_it_has_begun()
+    {
+        _rig.Node.BlocksRequests = true;
+        var begun = Start(CommandKind.Put, Put("a"));
+        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 1, "the call waits");
+
+        var draining = _rig.Server.DrainAsync();
+        await Eventually.ShouldBeAsync(() => _stream.IsClosing, "the client knows of the stop");
+        _rig.Node.Release();
+
+        (await begun.InTime()).ShouldNotBeNull();
+        await Task.WhenAll(draining, _running).InTime();
+    }
+
+    [Fact]
+    public async Task A_broken_stream_leaves_the_outcome_of_its_writes_open()
+    {
+        _rig.Node.BlocksRequests = true;
+        var put = Start(CommandKind.Put, Put("a"));
+        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 1, "the call waits");
+
+        await _rig.Server.StopAsync();
+
+        _endpoint.TranslateException(await FailAsync(put)).Failure.ShouldBeOneOf(CallFailure.AnswerLost, CallFailure.Unavailable);
+        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 0, "the node has dropped the call");
+    }
+
+    [Fact]
+    public async Task A_node_that_starts_again_leaves_the_calls_to_the_unary_methods()
+    {
+        _rig.Node.HasOutdatedUsers = true;
+
+        (await Start(CommandKind.Put, Put("a")).InTime()).ShouldBeNull();
+        (await _running.InTime(), _rig.Node.Requests).ShouldBe((true, 0));
+    }
+
+    [Fact]
+    public async Task Client_and_node_both_limit_the_calls_without_an_answer()
+    {
+        _rig.Node.BlocksRequests = true;
+        for (var i = 0; i < OpenCalls.MaxCalls; i++) _ = Start(CommandKind.Put, Put("a"));
+        (TryStart(CommandKind.Put, Put("a"), TimeSpan.FromMinutes(1), default) is null).ShouldBeTrue();
+
+        using var stream = _endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
+        var calls = Enumerable.Range(1, OpenCalls.MaxCalls + 1)
+            .Select(id => new StreamedCall { Id = id, Kind = (int)CommandKind.Put, Request = Put("a").ToByteString() });
+        await stream.RequestStream.WriteAsync(new() { Calls = { calls } });
+
+        (await FailAsync(stream.ResponseStream.ReadAllAsync().ToListAsync().AsTask())).StatusCode.ShouldBe(StatusCode.InvalidArgument);
+    }
+
+    private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
+
+    private static PutRequest Put(string key, int valueBytes = 0) => new() { Key = Text(key), Value = Text(new('v', valueBytes)) };
+
+    private static Task<RpcException> FailAsync(Task call) => Assert.ThrowsAsync<RpcException>(() => call.InTime());
+
+    private Task<ByteString?> Start(CommandKind kind, IMessage request, TimeSpan? timeout = null, CancellationToken token = default) =>
+        TryStart(kind, request, timeout ?? TimeSpan.FromMinutes(5), token) ?? throw new InvalidOperationException("The stream is closed.");
+
+    private Task<ByteString?>? TryStart(CommandKind kind, IMessage request, TimeSpan timeout, CancellationToken token) =>
+        _stream.TryStart(kind, request.ToByteString(), ByteString.Empty, DateTime.UtcNow + timeout, token);
+}

@@ -1,0 +1,96 @@
+using ActorQuorum.Client;
+using ActorQuorum.Server.Tests.Auth;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.Tests.Node;
+using Google.Protobuf;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
+
+namespace ActorQuorum.Server.Tests.Clients;
+
+/// <summary>A busy client sends its calls over one stream, and to the leader.</summary>
+public sealed class ShortWayTests
+{
+    private const int Callers = 16;
+
+    [Fact]
+    public async Task Streamed_calls_keep_their_own_results_and_follow_a_new_login()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.AddAliceAsync("own/");
+        var client = served.Connect(";User=alice;Password=a");
+        await LoadUntilAsync(client, async () => await CountAsync(served.Address, "Exchange") > 0);
+
+        var puts = Enumerable.Range(0, Callers).Select(i => client.Store.PutAsync(i % 2 == 0 ? $"own/{i}" : $"other/{i}", "")).ToList();
+        await Task.WhenAny(Task.WhenAll(puts)).InTime();
+        puts.Select(put => put.IsCompletedSuccessfully).ShouldBe(Enumerable.Range(0, Callers).Select(i => i % 2 == 0));
+        puts[3].Exception!.InnerException!.Message.ShouldContain("other/3");
+
+        // The same password again makes the stream's token invalid.
+        var secret = ByteString.CopyFrom(PasswordHash.Create("a", 1));
+        await served.Node.ChangeAsync(new() { Kind = Kind.SetPassword, User = "alice", Secret = secret });
+        await LoadUntilAsync(client, async () => await CountAsync(served.Address, "Exchange") > 1);
+    }
+
+    [Fact]
+    public async Task Streamed_writes_happen_once_although_their_server_stops()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var client = served.Connect();
+        var first = served.Node.Status.Revision;
+        var isDone = false;
+        var load = LoadUntilAsync(client, () => Task.FromResult(Volatile.Read(ref isDone)));
+        for (var stop = 0; stop < 3; stop++)
+        {
+            var revision = served.Node.Status.Revision;
+            await Eventually.ShouldBeAsync(() => served.Node.Status.Revision > revision + 500, "the client writes");
+            await served.StopServingAsync();
+            await served.ServeAsync();
+        }
+
+        Volatile.Write(ref isDone, true);
+
+        (await load).Order().ShouldBe(Enumerable.Range(1, (int)(served.Node.Status.Revision - first)).Select(i => first + i));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_client_moves_to_the_leader_and_away_when_it_fails(bool prefersLeader)
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(3);
+        var leader = await cluster.LeaderAsync();
+        await using var near = await ServerRig.StartAsync(cluster.Nodes.First(node => node != leader), "127.0.0.1:0");
+        await using var far = await ServerRig.StartAsync(leader, "127.0.0.1:0");
+        using var client = new QuorumClient(
+            QuorumClientOptions.Parse($"{near.Address},{far.Address};RequestTimeout=60s;PrefersLeader={prefersLeader}"));
+
+        await LoadUntilAsync(client, async () => await CountAsync(prefersLeader ? far.Address : near.Address, "Put") > 500);
+        if (!prefersLeader) (await CountAsync(far.Address, "Status")).ShouldBe(await CountAsync(far.Address, "OpenSession"));
+        await far.StopAsync();
+
+        var before = await CountAsync(near.Address, "Put");
+        await LoadUntilAsync(client, async () => await CountAsync(near.Address, "Put") > before);
+    }
+
+    /// <summary>Returns the revisions of the puts.</summary>
+    private static async Task<List<long>> LoadUntilAsync(QuorumClient client, Func<Task<bool>> isDone)
+    {
+        List<long> revisions = [];
+        await RunAsync().InTime();
+        return revisions;
+
+        async Task RunAsync()
+        {
+            do revisions.AddRange(await Task.WhenAll(Enumerable.Range(0, Callers).Select(i => client.Store.PutAsync($"own/{i}", ""))));
+            while (!await isDone());
+        }
+    }
+
+    private static async Task<long> CountAsync(string address, string method)
+    {
+        using var http = new HttpClient();
+        return (await http.GetStringAsync($"http://{address}/metrics")).Split('\n')
+            .Where(line => line.StartsWith("grpc_server_started_total{", StringComparison.Ordinal) && line.Contains($"\"{method}\""))
+            .Sum(line => long.Parse(line.Split(' ')[^1], null));
+    }
+}
