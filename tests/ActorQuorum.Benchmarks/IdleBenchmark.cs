@@ -8,9 +8,9 @@ internal static class IdleBenchmark
     private static readonly TimeSpan Settle = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan Duration = TimeSpan.FromSeconds(30);
 
-    public static async Task RunAsync()
+    public static async Task RunAsync(string? program = null)
     {
-        foreach (var cluster in (ThreeProcesses[])[new QuorumProcesses(), new EtcdProcesses()])
+        foreach (var cluster in (ThreeProcesses[])[new QuorumProcesses { Program = program }, new EtcdProcesses()])
         {
             using (cluster)
             {

@@ -14,7 +14,7 @@ const string Usage = """
       restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
                            and then with a snapshot plus 100000 entries
       snapshot [MIB]       elections, timer delay and memory during a snapshot of MIB MiB under load (default 1024)
-      idle                 CPU and memory use of an idle node
+      idle [AQ]            CPU and memory use of an idle node
       failover [KILLS]     time from kill -9 of the leader to the next successful write (default 40 kills)
       once [KILLS]         failed and doubled writes of 64 etcd clients on the followers while the leader is killed (default 100 kills)
       singleton [KILLS [quorum|tuned|default]]
@@ -25,6 +25,9 @@ const string Usage = """
       vote [ROUNDS]        time to elect a master at startup, after a kill and after a planned stop (default 20 rounds)
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
+      rounds [AQ]          the puts, processor time and thread switches of a round, with 1 to 512 clients, and the formula that fits
+      callers [ROUNDS [AQ]]
+                           puts and gets of 64 callers of one QuorumClient, on etcd and ActorQuorum (default 9 rounds)
       start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
       growth KEYS,... BYTES [etcd] [aq=PATH] [heap=MIB] [nodes=1] [load] [sweep] [against=PATH]
                            fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
@@ -58,7 +61,7 @@ switch (args)
     case ["restart", var entries]: await RestartBenchmark.RunAsync(Number(entries)); return 0;
     case ["snapshot"]: await SnapshotBenchmark.RunAsync(1024); return 0;
     case ["snapshot", var mebibytes]: await SnapshotBenchmark.RunAsync(Number(mebibytes)); return 0;
-    case ["idle"]: await IdleBenchmark.RunAsync(); return 0;
+    case ["idle", .. { Length: < 2 } program]: await IdleBenchmark.RunAsync(program.FirstOrDefault()); return 0;
     case ["failover"]: await FailoverBenchmark.RunAsync(40); return 0;
     case ["failover", var kills]: await FailoverBenchmark.RunAsync(Number(kills)); return 0;
     case ["once"]: await ExactlyOnceBenchmark.RunAsync(100); return 0;
@@ -82,6 +85,11 @@ switch (args)
     case ["etcd"]: await EtcdBenchmark.RunAsync(9); return 0;
     case ["etcd", var rounds]: await EtcdBenchmark.RunAsync(Number(rounds)); return 0;
     case ["etcd", var rounds, var kind]: await EtcdBenchmark.RunAsync(Number(rounds), kind); return 0;
+    case ["rounds", .. { Length: < 2 } program]: await RoundBenchmark.RunAsync(program.FirstOrDefault()); return 0;
+    case ["callers"]: await CallerBenchmark.RunAsync(9); return 0;
+    case ["callers", var rounds, .. { Length: < 2 } program]:
+        await CallerBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());
+        return 0;
     case ["start", var rounds, .. { Length: > 0 } programs]: await EtcdBenchmark.RunStartAsync(Number(rounds), programs); return 0;
     case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
         await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
@@ -99,6 +107,8 @@ switch (args)
     case ["all"]:
         Report.Machine();
         await EtcdBenchmark.RunAsync(9);
+        await RoundBenchmark.RunAsync();
+        await CallerBenchmark.RunAsync(9);
         await LeaseBenchmark.RunAsync(3);
         await WatchBenchmark.RunAsync(3);
         await InProcessBenchmark.RunAsync(9);

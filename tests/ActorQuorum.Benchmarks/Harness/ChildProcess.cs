@@ -55,6 +55,9 @@ internal sealed class ChildProcess : IDisposable
         File.ReadLines($"/proc/{_process.Id}/io").First(line => line.StartsWith("write_bytes:", StringComparison.Ordinal))[12..],
         CultureInfo.InvariantCulture);
 
+    /// <summary>How often the threads that exist now have left a processor. Only Linux reports it.</summary>
+    public long ThreadSwitches => Directory.EnumerateDirectories($"/proc/{_process.Id}/task").Sum(CountSwitches);
+
     public void Type(string line)
     {
         _process.StandardInput.WriteLine(line);
@@ -71,5 +74,19 @@ internal sealed class ChildProcess : IDisposable
     {
         if (!_process.HasExited) Kill();
         _process.Dispose();
+    }
+
+    private static long CountSwitches(string thread)
+    {
+        try
+        {
+            return File.ReadLines(Path.Combine(thread, "status")).Where(line => line.Contains("ctxt_switches:", StringComparison.Ordinal))
+                .Sum(line => long.Parse(line.Split(':')[1], CultureInfo.InvariantCulture));
+        }
+        catch (IOException)
+        {
+            // The thread has just ended.
+            return 0;
+        }
     }
 }
