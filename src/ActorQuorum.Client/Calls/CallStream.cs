@@ -11,7 +11,9 @@ namespace ActorQuorum.Client.Calls;
 /// A call ends as a unary call would, or with null if it has had no effect and must be sent as one.
 /// </summary>
 /// <param name="maxIdleTime">The stream closes after a period of this length without a new call.</param>
+#pragma warning disable CA1001 // RunAsync disposes the timer.
 internal sealed class CallStream(TimeSpan maxIdleTime)
+#pragma warning restore CA1001
 {
     public const int MaxRequestBytes = 16 << 10;
 
