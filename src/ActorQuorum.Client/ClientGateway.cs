@@ -169,9 +169,9 @@ internal sealed class ClientGateway : IStoreGateway
     private Task<CommandResult> RangeAsync(ReadOnlyMemory<byte> request, bool needsLeader, CancellationToken cancellationToken)
     {
         var message = UnsafeByteOperations.UnsafeWrap(request);
-        var reading = _endpoints.CallAsync(
-            (node, options) => node.SmallCalls.Start(CommandKind.Range, s_range, message, options), isWrite: false, needsLeader, _timeout,
-            cancellationToken);
+        var reading = _endpoints.CallWatchedAsync(
+            (node, options) => node.SmallCalls.Start(CommandKind.Range, s_range, message, options), isWrite: false, needsLeader,
+            Deadline.After(_timeout), cancellationToken);
         return ReadAsync(reading, _readAnswer, isWrite: false);
     }
 

@@ -76,7 +76,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     /// <summary>Returns null if the stream cannot take the call.</summary>
     public Task<ByteString?>? TryStart(CommandKind kind, ByteString request, ByteString number, DateTime deadline, CancellationToken token)
     {
-        if (!_isReady) return null;
+        if (!_isReady || token.IsCancellationRequested) return null;
         var call = new Call(new() { Kind = (int)kind, Request = request, Number = number }, deadline);
         lock (_gate)
         {

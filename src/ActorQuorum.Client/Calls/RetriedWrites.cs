@@ -16,9 +16,6 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>How often the node of an unanswered attempt is checked.</summary>
-    private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
-
     /// <summary>When to ask a cluster without sessions again, because it may have been upgraded.</summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
 
@@ -37,7 +34,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, ReadOnlyMemory<byte> key, TimeSpan timeout, bool isNewMethod = false,
         CancellationToken cancellationToken = default)
     {
-        var deadline = new Deadline(Stopwatch.GetTimestamp(), timeout);
+        var deadline = Deadline.After(timeout);
         while (true)
         {
             if ((Volatile.Read(ref _session) ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).ConfigureAwait(false))
@@ -97,7 +94,8 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         {
             try
             {
-                return await AttemptAsync(start, deadline, cancellationToken).ConfigureAwait(false);
+                return await endpoints.CallWatchedAsync(start, isWrite: true, needsLeader: true, deadline, cancellationToken)
+                    .ConfigureAwait(false);
             }
             catch (ObjectDisposedException) when (unanswered is not null)
             {
@@ -133,34 +131,6 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         }
     }
 
-    /// <summary>Abandons the attempt if its node hangs or has lost its leader, but only if another node can do better.</summary>
-    private async Task<T> AttemptAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, CancellationToken cancellationToken)
-    {
-        if (endpoints.Endpoints.Count == 1)
-            return await endpoints.CallAsync(start, isWrite: true, deadline.Remaining, cancellationToken).ConfigureAwait(false);
-        using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        Endpoint? used = null;
-        var call = endpoints.CallAsync((node, options) => start(used = node, options), isWrite: true, deadline.Remaining, abandon.Token);
-        while (!call.IsCompleted)
-        {
-            await ((Task)call).WaitAsync(s_checkPeriod, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (call.IsCompleted || used is not { } node) continue;
-            var check = endpoints.HasBetterThanAsync(node, deadline.Remaining);
-            if (await Task.WhenAny(call, check).ConfigureAwait(false) == check && await check.ConfigureAwait(false))
-                await abandon.CancelAsync().ConfigureAwait(false);
-        }
-
-        try
-        {
-            return await call.ConfigureAwait(false);
-        }
-        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new CallFailedException(CallFailure.AnswerLost, "the node hangs, or has no leader", e) { Address = used?.Address };
-        }
-    }
-
     /// <summary>Returns null if the cluster has no write sessions.</summary>
     private async Task<WriteSession?> OpenAsync(bool trustsRefusal, Deadline deadline, CancellationToken cancellationToken)
     {
@@ -183,11 +153,5 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
 
         Volatile.Write(ref _refusedAt, Stopwatch.GetTimestamp());
         return null;
-    }
-
-    private readonly record struct Deadline(long StartedAt, TimeSpan Timeout)
-    {
-        public TimeSpan Remaining =>
-            Timeout - Stopwatch.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
     }
 }

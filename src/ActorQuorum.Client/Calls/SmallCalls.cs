@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -35,13 +36,30 @@ internal sealed class SmallCalls(CallInvoker calls)
             static _ => Status.DefaultSuccess, static _ => Metadata.Empty, static _ => { }, this);
     }
 
+    /// <summary>The node would often read a whole range, only to decline its answer.</summary>
+    private static bool HasRangeEnd(ByteString request)
+    {
+        using var fields = request.CreateCodedInput();
+        while (fields.ReadTag() is not 0 and var tag)
+        {
+            if (WireFormat.GetTagFieldNumber(tag) == RangeRequest.RangeEndFieldNumber) return true;
+            fields.SkipLastField();
+        }
+
+        return false;
+    }
+
     /// <summary>Returns the number of a write, empty bytes for a read, or null if the call cannot use a stream.</summary>
     private ByteString? FindNumber(CommandKind kind, ByteString request, in CallOptions options)
     {
         // Only a unary call passes its trace on to the server.
         if (request.Length > CallStream.MaxRequestBytes || Activity.Current is { Recorded: true }) return null;
         if (kind == CommandKind.Range)
+        {
+            if (HasRangeEnd(request)) return null;
             return Volatile.Read(ref _readsToSkip) > 0 && Interlocked.Decrement(ref _readsToSkip) >= 0 ? null : ByteString.Empty;
+        }
+
         return kind is CommandKind.Put or CommandKind.DeleteRange or CommandKind.Append
             && options.Headers is [{ Key: WriteEnvelope.NumberHeader } number]
                 ? UnsafeByteOperations.UnsafeWrap(number.ValueBytes)

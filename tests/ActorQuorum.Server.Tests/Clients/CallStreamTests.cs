@@ -83,6 +83,10 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public void A_call_that_is_already_cancelled_is_not_sent() =>
+        (TryStart(CommandKind.Put, Put("a"), TimeSpan.FromMinutes(1), new(canceled: true)) is null).ShouldBeTrue();
+
+    [Fact]
     public async Task A_stopping_node_answers_the_calls_that_it_has_begun()
     {
         _rig.Node.BlocksRequests = true;

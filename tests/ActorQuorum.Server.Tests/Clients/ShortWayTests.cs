@@ -1,6 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.Stores;
 using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
@@ -70,6 +71,38 @@ public sealed class ShortWayTests
 
         var before = await CountAsync(near.Address, "Put");
         await LoadUntilAsync(client, async () => await CountAsync(near.Address, "Put") > before);
+    }
+
+    [Fact]
+    public async Task A_read_moves_on_if_its_node_is_stuck()
+    {
+        await using ServerRig stuck = await ServerRig.OpenAsync(), other = await ServerRig.OpenAsync();
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [stuck.Server.Address, other.Server.Address], RequestTimeout = Eventually.Deadline });
+        stuck.Node.BlocksLinearizableQueries = true;
+        var reading = client.Store.GetAsync("a");
+
+        // On a busy machine, the first probe can time out.
+        await Eventually.ShouldBeAsync(() => stuck.Node.Waiting == 1 || reading.IsCompleted, "the read waits");
+        stuck.Node.Leader = default;
+
+        (await reading.InTime()).ShouldBeNull();
+    }
+
+    [Fact]
+    public async Task A_large_range_is_read_once_although_a_stream_is_open()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [rig.Server.Address], RequestTimeout = Eventually.Deadline });
+        await client.Store.PutAsync("large/1", new string('v', 20_000)).InTime();
+        for (var round = 0; round < 50; round++)
+            await Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => client.Store.GetAsync("a"))).InTime();
+        var before = rig.Node.Requests;
+
+        await client.Store.ReadAllAsync(StoreRange.StartingWith("large/")).ToListAsync().AsTask().InTime();
+
+        rig.Node.Requests.ShouldBe(before + 1);
     }
 
     /// <summary>Returns the revisions of the puts.</summary>

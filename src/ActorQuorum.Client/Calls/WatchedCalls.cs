@@ -1,0 +1,49 @@
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Calls;
+
+/// <summary>Abandons a call if its node hangs or has lost its leader, but only if another node can do better.</summary>
+internal static class WatchedCalls
+{
+    /// <summary>How often the node of an unanswered call is checked.</summary>
+    private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>An abandoned read begins again at another node. An abandoned write fails, because it may have had an effect.</summary>
+    public static Task<T> CallWatchedAsync<T>(
+        this EndpointGroup endpoints, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader,
+        Deadline deadline, CancellationToken cancellationToken) =>
+        endpoints.Endpoints.Count == 1
+            ? endpoints.CallAsync(start, isWrite, needsLeader, deadline.Remaining, cancellationToken)
+            : WatchAsync(endpoints, start, isWrite, needsLeader, deadline, cancellationToken);
+
+    private static async Task<T> WatchAsync<T>(
+        EndpointGroup endpoints, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader, Deadline deadline,
+        CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            Endpoint? used = null;
+            var call = endpoints.CallAsync(
+                (node, options) => start(used = node, options), isWrite, needsLeader, deadline.Remaining, abandon.Token);
+            while (!call.IsCompleted)
+            {
+                await ((Task)call).WaitAsync(s_checkPeriod, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (call.IsCompleted || used is not { } node) continue;
+                var check = endpoints.HasBetterThanAsync(node, deadline.Remaining);
+                if (await Task.WhenAny(call, check).ConfigureAwait(false) == check && await check.ConfigureAwait(false))
+                    await abandon.CancelAsync().ConfigureAwait(false);
+            }
+
+            try
+            {
+                return await call.ConfigureAwait(false);
+            }
+            catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+            {
+                if (!isWrite && abandon.IsCancellationRequested) continue;
+                throw new CallFailedException(CallFailure.AnswerLost, "the node hangs, or has no leader", e) { Address = used?.Address };
+            }
+        }
+    }
+}
