@@ -110,6 +110,8 @@ internal sealed class WriteAdmission : IDuty
         switch (WriteClasses.Classify(kind, message, index.Leases))
         {
             case WriteClass.Write when pace.WriteBytes < long.MaxValue:
+                // A batch that must wait is split, and each of its puts then takes a turn.
+                if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
                 return Enter(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), pace.WriteBytes);
             case WriteClass.Lock when pace.WriteBytes < long.MaxValue:
                 return Enter(_locks, request, LockBytes + message.Length, Math.Max(MinLockRateBytes, pace.WriteBytes));
