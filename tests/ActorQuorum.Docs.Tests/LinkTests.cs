@@ -38,8 +38,10 @@ public sealed partial class LinkTests
     [Fact]
     public void Every_source_file_mentioned_in_the_docs_exists()
     {
-        var files = Directory.EnumerateFiles(Repository.Root, "*.cs", SearchOption.AllDirectories).Where(file => !IsBuildOutput(file))
-            .Select(Path.GetFileName).ToHashSet();
+        string[] folders = ["src", "tests", "samples"];
+        var files = folders
+            .SelectMany(folder => Directory.EnumerateFiles(Path.Combine(Repository.Root, folder), "*.cs", SearchOption.AllDirectories))
+            .Where(file => !IsBuildOutput(file)).Select(Path.GetFileName).ToHashSet();
         var mentions =
             from page in Page.All
             from Match match in FileName().Matches(page.Prose)

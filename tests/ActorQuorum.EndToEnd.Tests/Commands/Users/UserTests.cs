@@ -83,8 +83,12 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
             .Sum(line => int.Parse(line[(line.LastIndexOf(' ') + 1)..], System.Globalization.CultureInfo.InvariantCulture));
     }
 
-    private async Task<CliProcess> RunAsync(string[] arguments) =>
-        await CliProcess.RunAsync(arguments.Contains("--endpoints") ? arguments : [.. arguments, "--endpoints", _cluster.Endpoints]);
+    /// <summary>Each login hashes a password, which can take seconds on a busy machine.</summary>
+    private async Task<CliProcess> RunAsync(string[] arguments)
+    {
+        string[] endpoints = arguments.Contains("--endpoints") ? [] : ["--endpoints", _cluster.Endpoints];
+        return await CliProcess.RunAsync([.. arguments, .. endpoints, "--timeout", "90s"]);
+    }
 
     private async Task AssertPrintsAsync(string output, params string[] arguments)
     {
