@@ -112,8 +112,10 @@ public sealed class EnqueueTests
         var loneNode = await cluster.StartAsync("n1", AddAppender);
         using var cancellation = new CancellationTokenSource();
         var request = loneNode.EnqueueAsync("append", "given up", cancellation.Token);
-        (await Retry.WhileAsync(() => loneNode.InspectAsync(), QuorumError.TimedOut))
-            .Queues.Single(queue => queue.Name == "requests leaderless").Length.ShouldBe(1);
+        await Eventually.ShouldBeAsync(
+            async () => (await Retry.WhileAsync(() => loneNode.InspectAsync(), QuorumError.TimedOut))
+                .Queues.Single(queue => queue.Name == "requests leaderless").Length == 1,
+            "the command waits for a leader");
         await cancellation.CancelAsync();
 
         await Should.ThrowAsync<OperationCanceledException>(() => request.InTime());
