@@ -1,4 +1,4 @@
-# What the proofs power, windows and arm need. tests/prove.ps1 includes this file.
+# Functions for the proofs power, windows and arm. tests/prove.ps1 includes this file.
 
 # Returns why this machine cannot run a proof, or nothing.
 function Find-Obstacle([string] $Name) {

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Tests.Common;
 
-/// <summary>What a test needs that one system lacks.</summary>
+/// <summary>The features that a test needs, and that some system lacks.</summary>
 internal enum Needs
 {
     /// <summary>It changes, deletes or replaces a file that a node has open.</summary>

@@ -56,7 +56,7 @@ internal static class GuardedProcess
         await using var killOnLoss = lease.Lost.Register(() => process.Kill(entireProcessTree: true));
         await process.WaitForExitAsync();
 
-        // What the command has left behind must end before the lock is released.
+        // The command's remaining processes must end before the lock is released.
         if (job is not null) await job.KillOthersAsync();
         return process.ExitCode;
     }

@@ -9,7 +9,7 @@ namespace ActorQuorum.StateMachine;
 
 /// <summary>
 /// Applies a <see cref="PutBatch"/>. Each put has the effect and the result that it would have in an entry of its own. A snapshot cannot
-/// stand in the middle of an entry, so all reading happens first, in <see cref="FindReplaced"/>. Nothing can then interrupt the puts.
+/// be in the middle of an entry, so all reading happens first, in <see cref="FindReplaced"/>. Nothing can then interrupt the puts.
 /// </summary>
 internal struct PutRun(KeyIndex keys, AuthState auth, AlarmSet alarms, PastWrites writes, long revision)
 {

@@ -73,7 +73,7 @@ internal sealed class PowerRun : IDisposable
         RestorePower();
     }
 
-    /// <summary>What a command has reported as written must be there, and an interrupted restore must work the second time.</summary>
+    /// <summary>The files that a command has reported must be there, and an interrupted restore must work the second time.</summary>
     private async Task CutAroundCommandsAsync()
     {
         var (aq, endpoint) = (_cluster.GetLauncher(1), _cluster.GetAddress(1));

@@ -17,7 +17,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     // The backlog per thread above which another thread is started.
     private const int AnswersPerThread = 64;
 
-    /// <summary>What follows the answers that this thread is delivering.</summary>
+    /// <summary>The work that follows the answers that this thread is delivering.</summary>
     [ThreadStatic]
     private static Queue<Action>? s_afterBatch;
 

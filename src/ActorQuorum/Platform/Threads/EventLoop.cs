@@ -23,7 +23,7 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     [ThreadStatic]
     private static EventLoop? s_woken;
 
-    /// <summary>What <see cref="RunAfterWork"/> has left for the end of the lending.</summary>
+    /// <summary>The work that <see cref="RunAfterWork"/> has left for the end of the lending.</summary>
     [ThreadStatic]
     private static Queue<Action>? s_afterLending;
 
