@@ -61,7 +61,7 @@ internal sealed partial class WindowsJob
         }
     }
 
-    /// <summary>Returns the first members. Two 32-bit counts come before their ids.</summary>
+    /// <summary>Lists other processes of the job, up to a limit. In the buffer, two 32-bit counts precede the ids.</summary>
     private int[] ListOthers()
     {
         var list = new nint[ListedProcesses];

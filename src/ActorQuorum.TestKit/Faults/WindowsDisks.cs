@@ -29,7 +29,7 @@ internal sealed class WindowsDisks
     public static bool AreChosen(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).Below(SeedsPerWindows) == 0;
 
     /// <summary>Closes all files, and waits until the nodes have deleted those that they could not delete before.</summary>
-    /// <exception cref="TimeoutException">A file stays.</exception>
+    /// <exception cref="TimeoutException">A file could not be deleted in time.</exception>
     public void Finish(double seconds)
     {
         _isStopped = true;

@@ -71,7 +71,7 @@ internal sealed class UdpBroadcast(IPEndPoint target, TimeProvider time, ILogger
         {
             socket.Dispose();
 
-            // Windows denies access to a port whose owner does not share it.
+            // Windows reports "access denied" for a port that another socket has bound exclusively.
             throw new IOException(
                 e.SocketErrorCode == SocketError.AddressAlreadyInUse
                 || (e.SocketErrorCode == SocketError.AccessDenied && OperatingSystem.IsWindows())

@@ -183,7 +183,7 @@ internal sealed class SnapshotRestoreCommand
 
     private static void PrintOrigin(NodeOptions options, SnapshotHeader head)
     {
-        // A service starts in another folder than the command, so a relative path can mislead.
+        // A service has its own working directory, so a relative path could mislead.
         var directory = Path.GetFullPath(options.DataDirectory);
         Print($"Restored {options.Name} to {directory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.");
     }
