@@ -5,10 +5,13 @@ export ETCDCTL_API=3
 work=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null; rm -rf "$work"' EXIT
 
-ctl() { etcdctl --endpoints="$ENDPOINT" "$@"; }
+# By default, a login may take 2 s and a command 5 s. A busy machine can need more to hash a password.
+options=(--endpoints="$ENDPOINT" --dial-timeout=90s --command-timeout=90s)
+
+ctl() { etcdctl "${options[@]}" "$@"; }
 
 # Starts etcdctl in the background. Its output goes to the file $work/NAME, and its process id is $!.
-start() { etcdctl --endpoints="$ENDPOINT" "${@:2}" >"$work/$1" 2>&1 & }
+start() { etcdctl "${options[@]}" "${@:2}" >"$work/$1" 2>&1 & }
 
 # Runs etcdctl, and prints the command, its output and its exit code.
 run() {

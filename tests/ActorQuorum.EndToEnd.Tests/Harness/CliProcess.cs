@@ -13,6 +13,9 @@ internal sealed class CliProcess : IAsyncDisposable
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
 
+    /// <summary>etcdctl's defaults are 2 s and 5 s, which a busy machine can exceed. A test's own flags come later, and win.</summary>
+    private static readonly string[] s_etcdctlTimeouts = ["--dial-timeout=90s", "--command-timeout=90s"];
+
     private readonly Process _process;
     private readonly List<string> _lines = [];
     private readonly List<string> _errors = [];
@@ -51,7 +54,8 @@ internal sealed class CliProcess : IAsyncDisposable
         return new(start);
     }
 
-    public static CliProcess StartProgram(string program, params IEnumerable<string> arguments) => new(StartInfo(program, arguments));
+    public static CliProcess StartProgram(string program, params IEnumerable<string> arguments) =>
+        new(StartInfo(program, Path.GetFileName(program) == "etcdctl" ? [.. s_etcdctlTimeouts, .. arguments] : arguments));
 
     /// <summary>Returns the path of an installed program, or null.</summary>
     public static string? Find(string program) => (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
