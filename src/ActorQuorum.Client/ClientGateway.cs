@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Streamed;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
@@ -33,7 +34,7 @@ internal sealed class ClientGateway : IStoreGateway
 
     private readonly EndpointGroup _endpoints;
     private readonly TimeSpan _timeout;
-    private readonly RetriedWrites _writes;
+    private readonly ShortWay _shortWay;
     private readonly StartRevisions _starts;
     private readonly SharedWatches _watches;
     private readonly Func<ByteString, CommandResult> _readAnswer;
@@ -43,7 +44,7 @@ internal sealed class ClientGateway : IStoreGateway
     {
         _endpoints = endpoints;
         _timeout = timeout;
-        _writes = new(endpoints);
+        _shortWay = new(endpoints);
         _readAnswer = ReadAnswer;
         _starts = new(ReadRevisionAsync);
         _watches = new(endpoints, _starts, buffers ?? new());
@@ -55,21 +56,21 @@ internal sealed class ClientGateway : IStoreGateway
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;
 
-    public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        _starts.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
-        if (_starts.HasWaiting)
+        var (kind, request) = Open(query);
+        return kind switch
         {
-            // A watch that begins "now" must get this write, although it may not have read its first revision yet.
-            var (kind, request) = Open(command);
-            await _starts.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        return Explain(await SendWriteAsync(command, cancellationToken).ConfigureAwait(false), command);
+            CommandKind.Range => RangeAsync(query, request, consistency, cancellationToken),
+            CommandKind.LeaseKeepAlive => KeepAliveAsync(query, request, cancellationToken),
+            CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => TimeToLiveAsync(query, request, cancellationToken),
+            CommandKind.Leases => SendAsync(s_leases, query, request, cancellationToken),
+            _ => throw new NotSupportedException($"a client cannot send a query of the kind {kind}; use a node in this process"),
+        };
     }
-
-    public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        Explain(await SendQueryAsync(query, consistency, cancellationToken).ConfigureAwait(false), query);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, cancellationToken);
@@ -78,7 +79,16 @@ internal sealed class ClientGateway : IStoreGateway
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
         _watches.ReadAsync(keys, fromRevision, kind, cancellationToken);
 
-    private Task<CommandResult> SendWriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    /// <summary>A watch that begins "now" must get this write, although it may not have read its first revision yet.</summary>
+    private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        var (kind, request) = Open(command);
+        await _starts.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return await WriteAsync(command, cancellationToken).ConfigureAwait(false);
+    }
+
+    private Task<CommandResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(command);
         var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
@@ -96,11 +106,10 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
         };
-        var writing = _writes.CallAsync(
-            (node, options) => node.SmallCalls.Start(kind, method, message, options), isJournal ? default : key, _timeout,
-            isNewMethod: isJournal, cancellationToken);
+        var writing = _shortWay.WriteAsync(
+            new(kind, method, message), isJournal ? default : key, _timeout, isNewMethod: isJournal, cancellationToken);
         var read = isJournal ? ReadJournalAnswer : kind == CommandKind.Process ? ReadProcessAnswer : _readAnswer;
-        return ReadAsync(writing, read, isWrite: true);
+        return ReadAsync(writing, read, command, isWrite: true);
     }
 
     private static CommandResult ReadJournalAnswer(ByteString answer) =>
@@ -108,21 +117,6 @@ internal sealed class ClientGateway : IStoreGateway
 
     private static CommandResult ReadProcessAnswer(ByteString answer) =>
         new(0, null, 0, ProcessResponse.Parser.ParseFrom(answer).Result.Memory);
-
-    private Task<CommandResult> SendQueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
-    {
-        var (kind, request) = Open(query);
-        return kind switch
-        {
-            CommandKind.Range when consistency == Consistency.Serializable =>
-                RangeAsync((byte[])[.. request.Span, .. s_serializable], needsLeader: false, cancellationToken),
-            CommandKind.Range => RangeAsync(request, needsLeader: true, cancellationToken),
-            CommandKind.LeaseKeepAlive => KeepAliveAsync(request, cancellationToken),
-            CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys => TimeToLiveAsync(request, cancellationToken),
-            CommandKind.Leases => SendAsync(s_leases, request, cancellationToken),
-            _ => throw new NotSupportedException($"a client cannot send a query of the kind {kind}; use a node in this process"),
-        };
-    }
 
     private async Task<long> ReadRevisionAsync(KeyInterval keys)
     {
@@ -161,21 +155,23 @@ internal sealed class ClientGateway : IStoreGateway
     }
 
     private Task<CommandResult> SendAsync(
-        Method<ByteString, ByteString> method, ReadOnlyMemory<byte> request, CancellationToken cancellationToken) =>
+        Method<ByteString, ByteString> method, ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request,
+        CancellationToken cancellationToken) =>
         CallAsync(
             (node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
-            _readAnswer, cancellationToken);
+            _readAnswer, query, cancellationToken);
 
-    private Task<CommandResult> RangeAsync(ReadOnlyMemory<byte> request, bool needsLeader, CancellationToken cancellationToken)
+    private Task<CommandResult> RangeAsync(
+        ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, Consistency consistency, CancellationToken cancellationToken)
     {
-        var message = UnsafeByteOperations.UnsafeWrap(request);
-        var reading = _endpoints.CallWatchedAsync(
-            (node, options) => node.SmallCalls.Start(CommandKind.Range, s_range, message, options), isWrite: false, needsLeader,
-            Deadline.After(_timeout), cancellationToken);
-        return ReadAsync(reading, _readAnswer, isWrite: false);
+        var needsLeader = consistency != Consistency.Serializable;
+        var message = UnsafeByteOperations.UnsafeWrap(needsLeader ? request : (byte[])[.. request.Span, .. s_serializable]);
+        var reading = _shortWay.ReadAsync(new(CommandKind.Range, s_range, message), needsLeader, _timeout, cancellationToken);
+        return ReadAsync(reading, _readAnswer, query, isWrite: false);
     }
 
-    private Task<CommandResult> KeepAliveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+    private Task<CommandResult> KeepAliveAsync(
+        ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
         var id = LeaseKeepAliveRequest.Parser.ParseFrom(request.Span).ID;
         return CallAsync(
@@ -183,20 +179,22 @@ internal sealed class ClientGateway : IStoreGateway
             renewed => renewed.TTL > 0
                 ? new(0, null, renewed.Header.Revision, renewed.ToByteArray())
                 : NoSuchLease(renewed.Header.Revision),
-            cancellationToken);
+            query, cancellationToken);
     }
 
-    private async Task<CommandResult> TimeToLiveAsync(ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
+    private async Task<CommandResult> TimeToLiveAsync(
+        ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
-        var answer = await SendAsync(s_timeToLive, request, cancellationToken).ConfigureAwait(false);
+        var answer = await SendAsync(s_timeToLive, query, request, cancellationToken).ConfigureAwait(false);
         return LeaseTimeToLiveResponse.Parser.ParseFrom(answer.Payload.Span).TTL < 0 ? NoSuchLease(answer.Revision) : answer;
     }
 
     private Task<CommandResult> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, CancellationToken cancellationToken) =>
-        ReadAsync(_endpoints.CallAsync(start, isWrite: false, _timeout, cancellationToken), read, isWrite: false);
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, ReadOnlyMemory<byte> query,
+        CancellationToken cancellationToken) =>
+        ReadAsync(_endpoints.CallAsync(start, isWrite: false, _timeout, cancellationToken), read, query, isWrite: false);
 
-    private static async Task<CommandResult> ReadAsync<T>(Task<T> call, Func<T, CommandResult> read, bool isWrite)
+    private async Task<CommandResult> ReadAsync<T>(Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite)
     {
         try
         {
@@ -209,7 +207,7 @@ internal sealed class ClientGateway : IStoreGateway
         catch (CallFailedException e) when (ToQuorumError(e, isWrite) is var error)
         {
             return error == QuorumError.Refused
-                ? new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default)
+                ? Explain(new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default), command)
                 : throw new QuorumException(error, FormatMessage(error, e), e) { Cause = GetCause(error, e) };
         }
     }

@@ -63,7 +63,8 @@ public sealed class QuorumStore
     public async Task<StoreEntry?> GetAsync(
         Bytes key, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
     {
-        var (response, _) = await ReadAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
+        var result = await QueryAsync(new() { Key = key.ToByteString() }, consistency, cancellationToken).AnyContext();
+        var response = RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span);
         return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
     }
 
@@ -129,7 +130,7 @@ public sealed class QuorumStore
     public async Task<long> PutAsync(Bytes key, Bytes value, long lease, CancellationToken cancellationToken = default)
     {
         var request = new PutRequest { Key = key.ToByteString(), Value = value.ToByteString(), Lease = lease };
-        return (await WriteAsync(CommandKind.Put, request, cancellationToken).AnyContext()).Revision;
+        return EnsureSuccess(await ProposeAsync(CommandKind.Put, request, cancellationToken).AnyContext()).Revision;
     }
 
     /// <summary>Deletes a key.</summary>
@@ -277,10 +278,12 @@ public sealed class QuorumStore
     private async Task<(RangeResponse Response, long Revision)> ReadAsync(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
-        var query = Command.Encode(CommandKind.Range, request, Caller);
-        var result = await _gateway.QueryAsync(query, consistency, cancellationToken).AnyContext();
+        var result = await QueryAsync(request, consistency, cancellationToken).AnyContext();
         return (RangeResponse.Parser.ParseFrom(EnsureSuccess(result).Payload.Span), result.Revision);
     }
+
+    private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken) =>
+        _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken);
 
     private async Task<CommandResult> WriteAsync(CommandKind kind, IMessage request, CancellationToken cancellationToken) =>
         EnsureSuccess(await ProposeAsync(kind, request, cancellationToken).AnyContext());

@@ -110,7 +110,8 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     /// <summary>Tries the endpoints in order until one responds. A write is retried in a write session.</summary>
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
-        TranslateAsync(isWrite ? Writes.CallAsync(start, key: default, Remaining) : _group.CallAsync(start, isWrite, Remaining));
+        TranslateAsync(
+            isWrite ? Writes.CallAsync(start, key: default, Deadline.After(Remaining)) : _group.CallAsync(start, isWrite, Remaining));
 
     /// <summary>Sessions do not cover membership changes, so one is retried only if it is known to have had no effect.</summary>
     private Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>

@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
+using ActorQuorum.Client.Streamed;
 using ActorQuorum.Etcd;
 using Grpc.Core;
 using Grpc.Net.Client;

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using ActorQuorum.Etcd;
 using Grpc.Core;
 
@@ -40,6 +39,9 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     /// <summary>The endpoint that has got the last request, or the first one.</summary>
     public Endpoint Current => _lastUsed ?? endpoints[0];
 
+    /// <summary>The endpoint for the next request, if one has answered so recently that it needs no probe.</summary>
+    public Endpoint? Responsive => Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _preferred : null;
+
     /// <summary>Why all endpoints have failed a request, unless one has answered since.</summary>
     public CallFailedException? LastFailure { get; private set; }
 
@@ -55,15 +57,15 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     public Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, TimeSpan timeout,
         CancellationToken cancellationToken = default) =>
-        CallAsync(start, isWrite, needsLeader: isWrite, timeout, cancellationToken);
+        CallAsync(start, isWrite, needsLeader: isWrite, timeout, first: null, cancellationToken);
 
-    /// <summary>If <paramref name="needsLeader"/> is set, the answer can start a search for the leader.</summary>
+    /// <summary>Tries <paramref name="first"/> before all others, unless it is null.</summary>
     public async Task<T> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader, TimeSpan timeout,
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader, TimeSpan timeout, Endpoint? first,
         CancellationToken cancellationToken)
     {
         var request = new Request<T>(start, isWrite, needsLeader, Stopwatch.GetTimestamp(), timeout, cancellationToken);
-        var recentlyUsed = Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt), request.StartedAt) < s_probeTimeout ? _preferred : null;
+        var recentlyUsed = first ?? Responsive;
         if (recentlyUsed is null) return await TryInOrderAsync(request, tried: null, failed: null).ConfigureAwait(false);
         try
         {
@@ -139,8 +141,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         throw refusal ?? CallFailedException.Combine(failures, earlier);
     }
 
-    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    private async ValueTask<T> SendAsync<T>(Endpoint endpoint, Request<T> request)
+    private async Task<T> SendAsync<T>(Endpoint endpoint, Request<T> request)
     {
         _lastUsed = endpoint;
         for (var canLogIn = hasLogin; ; canLogIn = false)
@@ -148,8 +149,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             try
             {
                 var answer = await endpoint.CallAsync(request.Start, request.Remaining, request.CancellationToken).ConfigureAwait(false);
-                MarkResponsive(endpoint);
-                if (request.NeedsLeader) _leaders?.OnAnswered(endpoint);
+                OnAnswered(endpoint, request.NeedsLeader);
                 return answer;
             }
             catch (CallFailedException e) when (canLogIn && Login.IsRejection(e.Message))
@@ -209,12 +209,15 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         foreach (var endpoint in endpoints) endpoint.Dispose();
     }
 
-    private void MarkResponsive(Endpoint endpoint)
+    /// <summary>If <paramref name="needsLeader"/> is set, the answer can start a search for the leader.</summary>
+    public void OnAnswered(Endpoint endpoint, bool needsLeader)
     {
         endpoint.FailedAt = 0;
         LastFailure = null;
         Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
+        _lastUsed = endpoint;
         _preferred = _leaders?.Leader ?? endpoint;
+        if (needsLeader) _leaders?.OnAnswered(endpoint);
     }
 
     /// <summary>Moves an endpoint that failed to the end of the order.</summary>

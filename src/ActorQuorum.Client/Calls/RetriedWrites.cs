@@ -5,6 +5,11 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
+/// <summary>What a caller has already done for a write.</summary>
+/// <param name="Number">The write's number, or null if it has none yet.</param>
+/// <param name="Node">The endpoint at which the first attempt has begun, or null.</param>
+internal readonly record struct WriteStart(WriteSession.Write? Number, Endpoint? Node);
+
 /// <summary>
 /// Sends writes in a write session, and repeats them until their deadline. A server without sessions, such as etcd, gets each write only
 /// once.
@@ -22,45 +27,45 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     private WriteSession? _session;
     private long _refusedAt;
 
+    /// <summary>Null until a write has opened a session.</summary>
+    public WriteSession? Session => Volatile.Read(ref _session);
+
     /// <param name="start">Starts one attempt.</param>
     /// <param name="key">The caller's idempotency key, or empty.</param>
-    /// <param name="timeout">The total timeout of all attempts.</param>
+    /// <param name="deadline">The time limit of all attempts.</param>
     /// <param name="isNewMethod">
     /// Whether the method needs a feature level. A server that lacks either then proves that no attempt has had an effect.
     /// </param>
+    /// <param name="begun">What the caller has already done.</param>
     /// <param name="cancellationToken">Cancels the call. The write may still take effect.</param>
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async Task<T> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, ReadOnlyMemory<byte> key, TimeSpan timeout, bool isNewMethod = false,
-        CancellationToken cancellationToken = default)
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, ReadOnlyMemory<byte> key, Deadline deadline, bool isNewMethod = false,
+        WriteStart begun = default, CancellationToken cancellationToken = default)
     {
-        var deadline = Deadline.After(timeout);
-        while (true)
+        for (; ; begun = default)
         {
-            if ((Volatile.Read(ref _session) ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).ConfigureAwait(false))
-                is not { } session)
+            using var write = begun.Number
+                ?? (Session ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).ConfigureAwait(false))?.Begin();
+            if (write is null)
             {
                 // Such a server would ignore the key.
                 if (!key.IsEmpty || isNewMethod) throw UpgradeNeeded();
                 return await endpoints.CallAsync(start, isWrite: true, deadline.Remaining, cancellationToken).ConfigureAwait(false);
             }
 
-            var metadata = new Metadata { { WriteEnvelope.NumberHeader, session.Begin(out var write) } };
+            var metadata = new Metadata { { WriteEnvelope.NumberHeader, write.Bytes } };
             if (!key.IsEmpty) metadata.Add(WriteEnvelope.BinaryKeyHeader, key.ToArray());
             try
             {
                 return await RepeatAsync(
-                    (node, options) => start(node, options.WithHeaders(metadata)), deadline, isNewMethod, cancellationToken)
+                    (node, options) => start(node, options.WithHeaders(metadata)), deadline, isNewMethod, begun.Node, cancellationToken)
                     .ConfigureAwait(false);
             }
             catch (CallFailedException e) when (e is { Failure: CallFailure.NotTaken, Message: EtcdErrors.SessionExpired })
             {
                 // The session was idle for too long, and the only attempt had no effect.
-                Interlocked.CompareExchange(ref _session, null, session);
-            }
-            finally
-            {
-                session.End(write);
+                Interlocked.CompareExchange(ref _session, null, write.Session);
             }
         }
     }
@@ -87,14 +92,15 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         || e.Message.Contains("Bad gRPC response. Invalid content-type", StringComparison.Ordinal);
 
     private async Task<T> RepeatAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, bool isNewMethod, CancellationToken cancellationToken)
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, bool isNewMethod, Endpoint? first,
+        CancellationToken cancellationToken)
     {
         CallFailedException? unanswered = null;
         for (var pause = s_firstPause; ; pause = TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, s_maxPause.Ticks)))
         {
             try
             {
-                return await endpoints.CallWatchedAsync(start, isWrite: true, needsLeader: true, deadline, cancellationToken)
+                return await endpoints.CallWatchedAsync(start, isWrite: true, needsLeader: true, deadline, first, cancellationToken)
                     .ConfigureAwait(false);
             }
             catch (ObjectDisposedException) when (unanswered is not null)
@@ -127,6 +133,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
                 }
             }
 
+            first = null;
             await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
         }
     }

@@ -9,23 +9,24 @@ internal static class WatchedCalls
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>An abandoned read begins again at another node. An abandoned write fails, because it may have had an effect.</summary>
+    /// <remarks><paramref name="first"/> is the endpoint at which the first attempt has already begun, or null.</remarks>
     public static Task<T> CallWatchedAsync<T>(
         this EndpointGroup endpoints, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader,
-        Deadline deadline, CancellationToken cancellationToken) =>
+        Deadline deadline, Endpoint? first, CancellationToken cancellationToken) =>
         endpoints.Endpoints.Count == 1
-            ? endpoints.CallAsync(start, isWrite, needsLeader, deadline.Remaining, cancellationToken)
-            : WatchAsync(endpoints, start, isWrite, needsLeader, deadline, cancellationToken);
+            ? endpoints.CallAsync(start, isWrite, needsLeader, deadline.Remaining, first, cancellationToken)
+            : WatchAsync(endpoints, start, isWrite, needsLeader, deadline, first, cancellationToken);
 
     private static async Task<T> WatchAsync<T>(
         EndpointGroup endpoints, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader, Deadline deadline,
-        CancellationToken cancellationToken)
+        Endpoint? first, CancellationToken cancellationToken)
     {
-        while (true)
+        for (; ; first = null)
         {
             using var abandon = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             Endpoint? used = null;
             var call = endpoints.CallAsync(
-                (node, options) => start(used = node, options), isWrite, needsLeader, deadline.Remaining, abandon.Token);
+                (node, options) => start(used = node, options), isWrite, needsLeader, deadline.Remaining, first, abandon.Token);
             while (!call.IsCompleted)
             {
                 await ((Task)call).WaitAsync(s_checkPeriod, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -12,21 +12,28 @@ internal sealed class WriteSession(long since)
     private readonly LinkedList<long> _unfinished = new();
     private long _nextNumber;
 
-    /// <summary>Returns the encoded number of a new write. Pass <paramref name="write"/> to <see cref="End"/> afterwards.</summary>
-    public byte[] Begin(out LinkedListNode<long> write)
+    /// <summary>Numbers a new write. Dispose the result when the write will not be repeated any more.</summary>
+    public Write Begin()
     {
         var bytes = new byte[WriteNumber.SizeBytes];
         lock (_gate)
         {
-            write = _unfinished.AddLast(_nextNumber++);
-            new WriteNumber(_id, write.Value, _unfinished.First!.Value, since).WriteTo(bytes);
+            var place = _unfinished.AddLast(_nextNumber++);
+            new WriteNumber(_id, place.Value, _unfinished.First!.Value, since).WriteTo(bytes);
+            return new(this, place, bytes);
         }
-
-        return bytes;
     }
 
-    public void End(LinkedListNode<long> write)
+    internal sealed class Write(WriteSession session, LinkedListNode<long> place, byte[] bytes) : IDisposable
     {
-        lock (_gate) _unfinished.Remove(write);
+        public WriteSession Session => session;
+
+        /// <summary>The encoded number.</summary>
+        public byte[] Bytes => bytes;
+
+        public void Dispose()
+        {
+            lock (session._gate) place.List?.Remove(place);
+        }
     }
 }

@@ -90,6 +90,68 @@ public sealed class ShortWayTests
     }
 
     [Fact]
+    public async Task A_streamed_read_moves_on_if_its_node_gets_stuck()
+    {
+        await using ServerRig first = await ServerRig.OpenAsync(), second = await ServerRig.OpenAsync();
+        using var client = new QuorumClient(new QuorumClientOptions
+        {
+            Endpoints = [first.Server.Address, second.Server.Address], RequestTimeout = Eventually.Deadline, PrefersLeader = false,
+        });
+        for (var round = 0; round < 50; round++) await ReadTogetherAsync().InTime();
+        var stuck = first.Node.Requests > second.Node.Requests ? first : second;
+
+        stuck.Node.BlocksLinearizableQueries = true;
+        var reading = ReadTogetherAsync();
+        await Eventually.ShouldBeAsync(() => stuck.Node.Waiting == Callers || reading.IsCompleted, "the reads wait");
+        stuck.Node.Leader = default;
+
+        (await reading.InTime()).ShouldAllBe(entry => entry == null);
+
+        Task<StoreEntry?[]> ReadTogetherAsync() => Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => client.Store.GetAsync("a")));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Each_call_ends_and_no_put_happens_twice_with_any_sizes_cancellations_and_stops(int seed)
+    {
+        var random = new Random(seed);
+        await using var served = await ServedNode.StartAsync();
+        var store = served.Connect().Store;
+        var (calls, isDone) = (0, false);
+        var callers = Task.WhenAll(Enumerable.Range(0, random.Next(4, 100)).Select(caller => CallAsync(caller, new(random.Next()))));
+        for (var stop = 0; stop < 3; stop++)
+        {
+            var goal = Volatile.Read(ref calls) + random.Next(200, 1500);
+            await Eventually.ShouldBeAsync(() => Volatile.Read(ref calls) > goal || callers.IsCompleted, "the callers go on");
+            await served.StopServingAsync();
+            await served.ServeAsync();
+        }
+
+        Volatile.Write(ref isDone, true);
+        await callers.InTime();
+
+        (await served.Store.ReadAllAsync(StoreRange.StartingWith("k/")).Select(entry => entry.Version).MaxAsync()).ShouldBe(1);
+
+        async Task CallAsync(int caller, Random own)
+        {
+            for (var number = 0; !Volatile.Read(ref isDone); number++, Interlocked.Increment(ref calls))
+            {
+                using var cancellation = new CancellationTokenSource();
+                var (key, sizeBytes) = ($"k/{caller}/{number}", own.Next(20) == 0 ? own.Next(20_000) : own.Next(200));
+                var put = store.PutAsync(key, new byte[sizeBytes], cancellation.Token);
+                if (own.Next(10) == 0) await cancellation.CancelAsync();
+                await ((Task)put).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (put.IsCanceled && cancellation.IsCancellationRequested) continue;
+                var revision = await put;
+                var entry = (await store.GetAsync(key))!;
+                (entry.ModRevision, entry.Value.Length).ShouldBe((revision, sizeBytes));
+            }
+        }
+    }
+
+    [Fact]
     public async Task A_large_range_is_read_once_although_a_stream_is_open()
     {
         await using var rig = await ServerRig.OpenAsync();

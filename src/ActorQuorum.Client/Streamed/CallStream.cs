@@ -1,14 +1,14 @@
-using System.Diagnostics;
+using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace ActorQuorum.Client.Calls;
+namespace ActorQuorum.Client.Streamed;
 
 /// <summary>
-/// One stream that carries many small calls to a node (calls.proto). Calls that begin while a message is being sent share the next one.
-/// A call ends as a unary call would, or with null if it has had no effect and must be sent as one.
+/// One stream that carries many small calls to a node (calls.proto). Callers that get their answers together also send their next calls
+/// together, because a message costs much more than a call. No call waits for a timer.
 /// </summary>
 /// <param name="maxIdleTime">The stream closes after a period of this length without a new call.</param>
 #pragma warning disable CA1001 // RunAsync disposes the timer.
@@ -26,25 +26,36 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     /// <summary>A proxy, or a program that hosts the node, checks a stream only when it opens.</summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan s_maxGatherTime = TimeSpan.FromMicroseconds(250);
+    /// <summary>After this time, a call is late, and its caller begins to watch the node.</summary>
+    private static readonly TimeSpan s_usualTime = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<long, Call> _open = [];
-    private readonly Queue<Call> _unsent = [];
+    private readonly Dictionary<long, OpenCall> _open = [];
+    private readonly Queue<OpenCall> _unsent = [];
     private readonly List<long> _cancelled = [];
-    private readonly long _openedAt = Stopwatch.GetTimestamp();
+    private readonly long _openedAtMs = Environment.TickCount64;
     private Timer? _timer;
     private TaskCompletionSource? _news;
     private DateTime _checkAt;
+    private DateTime _lastCallAt = DateTime.UtcNow;
     private long _lastId;
-    private long _lastIdAtCheck;
     private long _lastSentId;
+
+    /// <summary>The callers that have their answers, and wait in the thread pool's queue.</summary>
+    private int _wokenCallers;
     private volatile bool _isReady;
     private volatile bool _isClosing;
 
     public bool IsReady => _isReady;
 
     public bool IsClosing => _isClosing;
+
+    /// <summary>
+    /// New calls wait for the woken callers, which may add theirs. They leave when they are half of all calls, so that the node works on
+    /// one half while this process works on the other.
+    /// </summary>
+    private bool ShouldSend =>
+        _cancelled.Count > 0 || (_unsent.Count > 0 && (_wokenCallers == 0 || 2 * _unsent.Count >= _open.Count + _wokenCallers));
 
     /// <summary>Runs the stream to its end. Returns whether the node has accepted it.</summary>
     public async Task<bool> RunAsync(CallInvoker calls)
@@ -74,53 +85,54 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     }
 
     /// <summary>Returns null if the stream cannot take the call.</summary>
-    public Task<ByteString?>? TryStart(CommandKind kind, ByteString request, ByteString number, DateTime deadline, CancellationToken token)
+    public OpenCall? TryStart(CommandKind kind, ByteString request, ByteString number, TimeSpan timeout, CancellationToken token)
     {
         if (!_isReady || token.IsCancellationRequested) return null;
-        var call = new Call(new() { Kind = (int)kind, Request = request, Number = number }, deadline);
+        var now = DateTime.UtcNow;
+        var call = new OpenCall(this, new() { Kind = (int)kind, Request = request, Number = number }, now, now + timeout);
         lock (_gate)
         {
             if (_isClosing || _open.Count == MaxCalls) return null;
             call.Message.Id = ++_lastId;
+            _lastCallAt = now;
             _open.Add(_lastId, call);
             _unsent.Enqueue(call);
-            if (deadline < _checkAt) CheckAt(deadline);
-            Notify();
+            if (GetDueTime(call) < _checkAt) CheckAt(GetDueTime(call));
+            if (ShouldSend) Notify();
         }
 
-        return token.CanBeCanceled ? WaitAsync(call, token) : call.Task;
+        return call;
     }
 
-    /// <summary>Takes no more calls. The stream ends when the open ones have their answers.</summary>
-    private void Close()
+    public void GiveUp(OpenCall call, Status status)
     {
         lock (_gate)
         {
-            _isClosing = true;
-            Notify();
-        }
-    }
-
-    private static RpcException ToException(StreamedAnswer answer) => new(
-        new((StatusCode)answer.Code, answer.Error),
-        answer.Reason.IsEmpty ? Metadata.Empty : new() { { EtcdErrors.ReasonTrailer, answer.Reason.ToByteArray() } });
-
-    private async Task<ByteString?> WaitAsync(Call call, CancellationToken cancellationToken)
-    {
-        using var registration = cancellationToken.UnsafeRegister(_ => GiveUp(call, Status.DefaultCancelled), null);
-        return await call.Task.ConfigureAwait(false);
-    }
-
-    private void GiveUp(Call call, Status status)
-    {
-        lock (_gate)
-        {
-            if (call.Task.IsCompleted) return;
-            call.SetException(new RpcException(status));
+            if (call.HasEnded) return;
+            call.End(answer: null, new(status));
             if (call.Message.Id <= _lastSentId) _cancelled.Add(call.Message.Id);
             Notify();
         }
     }
+
+    /// <summary>Called within the lock.</summary>
+    public void OnCallerWoken() => _wokenCallers++;
+
+    public void OnCallerResumed()
+    {
+        lock (_gate)
+        {
+            _wokenCallers--;
+            if (ShouldSend) Notify();
+        }
+    }
+
+    private static DateTime GetDueTime(OpenCall call) =>
+        call.IsLate || call.Deadline - call.StartedAt < s_usualTime ? call.Deadline : call.StartedAt + s_usualTime;
+
+    private static RpcException ToException(StreamedAnswer answer) => new(
+        new((StatusCode)answer.Code, answer.Error),
+        answer.Reason.IsEmpty ? Metadata.Empty : new() { { EtcdErrors.ReasonTrailer, answer.Reason.ToByteArray() } });
 
     private async Task SendAsync(IClientStreamWriter<CallBatch> requests)
     {
@@ -143,17 +155,13 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             Task news;
             lock (_gate)
             {
-                if (_unsent.Count > 0 || _cancelled.Count > 0) return FillBatch();
+                if (ShouldSend) return FillBatch();
                 if (_isClosing && _open.Count == 0) return null;
                 _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 news = _news.Task;
             }
 
             await news.ConfigureAwait(false);
-
-            // Callers that have just got their answers wait in the thread pool's queue. In an idle process, a call does not wait.
-            var startedAt = Stopwatch.GetTimestamp();
-            while (ThreadPool.PendingWorkItemCount > 0 && Stopwatch.GetElapsedTime(startedAt) < s_maxGatherTime) await Task.Yield();
         }
     }
 
@@ -164,8 +172,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         var now = DateTime.UtcNow;
         for (var sizeBytes = 0; sizeBytes < FullMessageBytes && _unsent.TryDequeue(out var call);)
         {
-            if (call.Deadline <= now) call.TrySetException(new RpcException(new(StatusCode.DeadlineExceeded, "")));
-            if (call.Task.IsCompleted)
+            if (call.Deadline <= now) call.End(answer: null, new(new(StatusCode.DeadlineExceeded, "")));
+            if (call.HasEnded)
             {
                 _open.Remove(call.Message.Id);
                 continue;
@@ -190,8 +198,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
 
                 // The stream's token is no longer valid, and the next attempt needs a new one.
                 _isClosing |= answer.Code != 0 && Login.IsRejection(answer.Error);
-                if (answer.Code == 0) call.TrySetResult(answer.IsDeclined ? null : answer.Response);
-                else call.TrySetException(ToException(answer));
+                if (answer.Code == 0) call.End(answer.IsDeclined ? null : answer.Response, error: null);
+                else call.End(answer: null, ToException(answer));
             }
 
             if (batch.IgnoresFrom > 0) DeclineFrom(batch.IgnoresFrom);
@@ -205,7 +213,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         _unsent.Clear();
         foreach (var (id, call) in _open)
             if (id >= firstId && _open.Remove(id))
-                call.TrySetResult(null);
+                call.End(answer: null, error: null);
     }
 
     /// <summary>A call that was sent may have had an effect, whatever the status of the stream says.</summary>
@@ -216,13 +224,13 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             _timer = null;
             DeclineFrom(_lastSentId + 1);
             var lost = new Status(StatusCode.Unavailable, failure.Message, failure);
-            foreach (var call in _open.Values) call.TrySetException(new RpcException(lost));
+            foreach (var call in _open.Values) call.End(answer: null, new(lost));
             _open.Clear();
             Notify();
         }
     }
 
-    /// <summary>Ends the calls that are past their deadline, and closes an idle or old stream.</summary>
+    /// <summary>Ends the calls that are past their deadline, marks the late ones, and closes an idle or old stream.</summary>
     private void Check()
     {
         lock (_gate)
@@ -232,12 +240,19 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             foreach (var call in _open.Values)
             {
                 if (call.Deadline <= now) GiveUp(call, new(StatusCode.DeadlineExceeded, ""));
-                else if (call.Deadline < next) next = call.Deadline;
+                if (call.HasEnded) continue;
+                if (GetDueTime(call) <= now) call.MarkLate();
+                if (GetDueTime(call) < next) next = GetDueTime(call);
             }
 
-            var isIdle = _open.Count == 0 && _lastId == _lastIdAtCheck;
-            if (isIdle || Stopwatch.GetElapsedTime(_openedAt) >= s_maxAge) Close();
-            _lastIdAtCheck = _lastId;
+            var isIdle = _open.Count == 0 && now - _lastCallAt >= maxIdleTime;
+            if (isIdle || Environment.TickCount64 - _openedAtMs >= s_maxAge.TotalMilliseconds)
+            {
+                // The stream takes no more calls, and ends when the open ones have their answers.
+                _isClosing = true;
+                Notify();
+            }
+
             CheckAt(next);
         }
     }
@@ -253,13 +268,5 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     {
         _news?.SetResult();
         _news = null;
-    }
-
-    private sealed class Call(StreamedCall message, DateTime deadline)
-        : TaskCompletionSource<ByteString?>(TaskCreationOptions.RunContinuationsAsynchronously)
-    {
-        public StreamedCall Message => message;
-
-        public DateTime Deadline => deadline;
     }
 }

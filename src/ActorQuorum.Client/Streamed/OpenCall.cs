@@ -1,0 +1,74 @@
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Streamed;
+
+/// <summary>
+/// One call of a <see cref="CallStream"/>. Its task completes when the call has ended or is late, and never fails. So a caller needs no
+/// timer of its own to notice a node that hangs. The stream's lock guards all changes.
+/// </summary>
+internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime startedAt, DateTime deadline)
+    : TaskCompletionSource, IThreadPoolWorkItem
+{
+    private TaskCompletionSource? _lateEnd;
+    private RpcException? _error;
+    private volatile ByteString? _answer;
+
+    public StreamedCall Message => message;
+
+    public DateTime StartedAt => startedAt;
+
+    public DateTime Deadline => deadline;
+
+    public bool HasEnded { get; private set; }
+
+    public bool IsLate => _lateEnd is not null;
+
+    /// <summary>The response, if the call has succeeded.</summary>
+    public ByteString? Answer => _answer;
+
+    public CancellationTokenRegistration CancelWith(CancellationToken token) =>
+        token.UnsafeRegister(static call => ((OpenCall)call!).Cancel(), this);
+
+    /// <summary>Ends as a unary call would, or with null if the call has had no effect and must be sent as one.</summary>
+    public async Task<ByteString?> WaitForEndAsync(CancellationToken cancellationToken)
+    {
+        using var registration = CancelWith(cancellationToken);
+        await Task.ConfigureAwait(false);
+        if (_lateEnd is { } end) await end.Task.ConfigureAwait(false);
+        return _error is null ? _answer : throw _error;
+    }
+
+    public void MarkLate()
+    {
+        _lateEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        Resume();
+    }
+
+    /// <summary>Does nothing if the call has already ended. Without an answer and an error, the call is declined.</summary>
+    public void End(ByteString? answer, RpcException? error)
+    {
+        if (HasEnded) return;
+        HasEnded = true;
+        _error = error;
+        _answer = answer;
+        if (_lateEnd is { } end) end.SetResult();
+        else Resume();
+    }
+
+    /// <summary>The caller's code runs here. It may block, so each call has its own work item.</summary>
+    void IThreadPoolWorkItem.Execute()
+    {
+        stream.OnCallerResumed();
+        SetResult();
+    }
+
+    private void Resume()
+    {
+        stream.OnCallerWoken();
+        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+    }
+
+    private void Cancel() => stream.GiveUp(this, Status.DefaultCancelled);
+}

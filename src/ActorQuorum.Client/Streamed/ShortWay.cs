@@ -1,0 +1,72 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Commands;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Streamed;
+
+/// <summary>A request whose method has raw messages.</summary>
+internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, ByteString> Method, ByteString Request);
+
+/// <summary>
+/// Makes the first attempt of a small call on the stream of the node that is answering. Nearly all such calls soon succeed. Any other
+/// attempt goes to the layers that watch and repeat calls, which treat it as their own first one.
+/// </summary>
+internal sealed class ShortWay(EndpointGroup endpoints)
+{
+    private readonly RetriedWrites _writes = new(endpoints);
+
+    /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
+    public async Task<ByteString> ReadAsync(RawCall read, bool needsLeader, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        var deadline = Deadline.After(timeout);
+        var node = endpoints.Responsive;
+        var begun = node?.SmallCalls.TryStream(read, ByteString.Empty, timeout, cancellationToken);
+        if (begun is not null)
+        {
+            using (begun.CancelWith(cancellationToken)) await begun.Task.ConfigureAwait(false);
+            if (begun.Answer is { } answer)
+            {
+                endpoints.OnAnswered(node!, needsLeader);
+                return answer;
+            }
+        }
+
+        var first = begun is null ? null : node;
+        return await endpoints.CallWatchedAsync(Continue(read, begun), isWrite: false, needsLeader, deadline, first, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <inheritdoc cref="RetriedWrites.CallAsync"/>
+    public async Task<ByteString> WriteAsync(
+        RawCall write, ReadOnlyMemory<byte> key, TimeSpan timeout, bool isNewMethod, CancellationToken cancellationToken)
+    {
+        var deadline = Deadline.After(timeout);
+
+        // A stream cannot carry an idempotency key.
+        var node = key.IsEmpty ? endpoints.Responsive : null;
+        using var number = node is { SmallCalls.HasStream: true } ? _writes.Session?.Begin() : null;
+        var begun = number is null
+            ? null
+            : node!.SmallCalls.TryStream(write, UnsafeByteOperations.UnsafeWrap(number.Bytes), timeout, cancellationToken);
+        if (begun is not null)
+        {
+            using (begun.CancelWith(cancellationToken)) await begun.Task.ConfigureAwait(false);
+            if (begun.Answer is { } answer)
+            {
+                endpoints.OnAnswered(node!, needsLeader: true);
+                return answer;
+            }
+        }
+
+        var start = new WriteStart(number, begun is null ? null : node);
+        return await _writes.CallAsync(Continue(write, begun, key.IsEmpty), key, deadline, isNewMethod, start, cancellationToken)
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>The first use of the result awaits <paramref name="begun"/>, unless that is null. All others are unary calls.</summary>
+    private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun, bool isPlain = true) =>
+        (node, options) => isPlain
+            ? node.SmallCalls.Start(call, Interlocked.Exchange(ref begun, null), options)
+            : node.Calls.AsyncUnaryCall(call.Method, null, options, call.Request);
+}

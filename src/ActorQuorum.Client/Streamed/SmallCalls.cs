@@ -1,0 +1,107 @@
+using System.Diagnostics;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Streamed;
+
+/// <summary>
+/// Sends the small calls for one node. While they overlap, it keeps a <see cref="CallStream"/> open for their first attempts.
+/// </summary>
+internal sealed class SmallCalls(CallInvoker calls)
+{
+    /// <summary>After a read whose answer was too large for the stream, this many reads do not try it.</summary>
+    private const int ReadsAfterDecline = 64;
+
+    /// <summary>When to try again after a refusal. The server may be etcd, an older release, or a node that is starting.</summary>
+    private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan s_maxIdleTime = TimeSpan.FromSeconds(1);
+
+    private CallStream? _stream;
+    private long _refusedAt;
+    private int _unaryCalls;
+    private int _readsToSkip;
+
+    public bool HasStream => Volatile.Read(ref _stream) is { IsReady: true, IsClosing: false };
+
+    /// <summary>Returns null if the call must use its own method. <paramref name="number"/> is empty for a read.</summary>
+    public OpenCall? TryStream(in RawCall call, ByteString number, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (Volatile.Read(ref _stream) is not { } stream || !CanStream(call)) return null;
+        if (call.Kind == CommandKind.Range && Volatile.Read(ref _readsToSkip) > 0 && Interlocked.Decrement(ref _readsToSkip) >= 0)
+            return null;
+        return stream.TryStart(call.Kind, call.Request, number, timeout, cancellationToken);
+    }
+
+    /// <summary>Awaits the streamed attempt, if there is one. If there is none or the node declines it, uses the call's method.</summary>
+    public AsyncUnaryCall<ByteString> Start(in RawCall call, OpenCall? begun, CallOptions options)
+    {
+        // A write without a number goes to a server without streams.
+        var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is not null);
+        if (begun is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
+        return new(
+            CallAsync(call, begun, options), static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess,
+            static _ => Metadata.Empty, static _ => { }, this);
+    }
+
+    /// <summary>Only a unary call passes its trace on to the server.</summary>
+    private static bool CanStream(in RawCall call) =>
+        call.Request.Length <= CallStream.MaxRequestBytes && Activity.Current is not { Recorded: true } && call.Kind switch
+        {
+            CommandKind.Range => !HasRangeEnd(call.Request),
+            CommandKind.Put or CommandKind.DeleteRange or CommandKind.Append => true,
+            _ => false,
+        };
+
+    /// <summary>The node would often read a whole range, only to decline its answer.</summary>
+    private static bool HasRangeEnd(ByteString request)
+    {
+        using var fields = request.CreateCodedInput();
+        while (fields.ReadTag() is not 0 and var tag)
+        {
+            if (WireFormat.GetTagFieldNumber(tag) == RangeRequest.RangeEndFieldNumber) return true;
+            fields.SkipLastField();
+        }
+
+        return false;
+    }
+
+    private async Task<ByteString> CallAsync(RawCall raw, OpenCall? begun, CallOptions options)
+    {
+        if (begun is not null)
+        {
+            if (await begun.WaitForEndAsync(options.CancellationToken).ConfigureAwait(false) is { } answer) return answer;
+            if (raw.Kind == CommandKind.Range) Volatile.Write(ref _readsToSkip, ReadsAfterDecline);
+        }
+
+        if (Interlocked.Increment(ref _unaryCalls) > 1) Open();
+        try
+        {
+            using var call = calls.AsyncUnaryCall(raw.Method, null, options, raw.Request);
+            return await call.ConfigureAwait(false);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _unaryCalls);
+        }
+    }
+
+    private void Open()
+    {
+        var current = Volatile.Read(ref _stream);
+        var refusedAt = Volatile.Read(ref _refusedAt);
+        if (current is { IsClosing: false } || (refusedAt != 0 && Stopwatch.GetElapsedTime(refusedAt) < s_askAgainAfter)) return;
+        var stream = new CallStream(s_maxIdleTime);
+        if (Interlocked.CompareExchange(ref _stream, stream, current) != current) return;
+
+        // The stream belongs to no caller's trace.
+        ThreadPool.UnsafeQueueUserWorkItem(opened => _ = RunAsync(opened), stream, preferLocal: false);
+    }
+
+    private async Task RunAsync(CallStream stream)
+    {
+        if (!await stream.RunAsync(calls).ConfigureAwait(false)) Volatile.Write(ref _refusedAt, Stopwatch.GetTimestamp());
+    }
+}
