@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
@@ -34,8 +35,11 @@ internal sealed class CallService(
         {
             for (var batch = new AnswerBatch(); batch is not null; batch = await open.TakeAnswersAsync())
             {
-                await responseStream.WriteAsync(batch);
-                if (!await clients.WriteAsync(http, rest: default)) return;
+                foreach (var piece in Split(batch, SlowClientGuard.PieceBytes))
+                {
+                    await responseStream.WriteAsync(piece);
+                    if (!await clients.WriteAsync(http, rest: default)) return;
+                }
             }
         }
         finally
@@ -48,15 +52,41 @@ internal sealed class CallService(
         await reading;
     }
 
+    /// <summary>Splits the answers, because the <see cref="SlowClientGuard"/> gives a client the same time for each message.</summary>
+    public static IEnumerable<AnswerBatch> Split(AnswerBatch batch, int pieceBytes)
+    {
+        var piece = new AnswerBatch();
+        var sizeBytes = 0;
+        foreach (var answer in batch.Answers)
+        {
+            if (sizeBytes >= pieceBytes)
+            {
+                yield return piece;
+                piece = new();
+                sizeBytes = 0;
+            }
+
+            piece.Answers.Add(answer);
+            sizeBytes += answer.CalculateSize();
+        }
+
+        piece.IgnoresFrom = batch.IgnoresFrom;
+        yield return piece;
+    }
+
+    private static void Start(CallBatch calls, OpenCalls open, in Caller caller)
+    {
+        using var batch = ThreadBatch.Begin();
+        foreach (var call in calls.Calls) open.Start(call, caller);
+        foreach (var id in calls.Cancelled) open.Cancel(id);
+    }
+
     private async Task ReadAsync(IAsyncStreamReader<CallBatch> requests, OpenCalls open, HttpContext http, CancellationToken stop)
     {
         try
         {
             while (await requests.MoveNext(stop) && FindCaller(http) is { } caller)
-            {
-                foreach (var call in requests.Current.Calls) open.Start(call, caller);
-                foreach (var id in requests.Current.Cancelled) open.Cancel(id);
-            }
+                Start(requests.Current, open, caller);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {

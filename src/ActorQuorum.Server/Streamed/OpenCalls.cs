@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
@@ -103,7 +103,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
                 if (_isAbandoned) return null;
                 if (_unsent.Answers.Count > 0 || _unsent.IgnoresFrom > 0) return TakeUnsent();
                 if (_isClosed && _running.Count == 0) return null;
-                _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _news = new();
                 news = _news.Task;
             }
 
@@ -158,8 +158,11 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
 
     private void Notify()
     {
-        // The answers that the node is delivering together share a message.
-        if (_news is { } news) AnswerBatches.RunAfterBatch(news.SetResult);
+        if (_news is not { } news) return;
         _news = null;
+
+        // The answers of a batch share a message. The sender must not continue within the lock.
+        if (!ThreadBatch.TryRunAfter(news.SetResult))
+            ThreadPool.UnsafeQueueUserWorkItem(static news => news.SetResult(), news, preferLocal: false);
     }
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Streamed;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Streamed;
@@ -138,15 +139,65 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
         (await FailAsync(stream.ResponseStream.ReadAllAsync().ToListAsync().AsTask())).StatusCode.ShouldBe(StatusCode.InvalidArgument);
     }
 
+    [Fact]
+    public async Task A_late_call_tells_its_caller_and_still_gets_its_answer()
+    {
+        _rig.Node.BlocksRequests = true;
+        var call = Begin(Put("a"));
+        await call.Task.InTime();
+        call.Answer.ShouldBeNull();
+
+        _rig.Node.Release();
+
+        PutResponse.Parser.ParseFrom(await call.WaitForEndAsync(default).InTime()).Header.Revision.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_caller_that_blocks_its_thread_for_a_further_call_gets_the_answer()
+    {
+        var callers = Enumerable.Range(0, 3).Select(_ => Begin(Put("a")).Task.ContinueWith(
+            _ => Start(CommandKind.Put, Put("b")).Wait(Eventually.Deadline), default, TaskContinuationOptions.ExecuteSynchronously,
+            TaskScheduler.Default));
+
+        (await Task.WhenAll(callers).InTime()).ShouldBe([true, true, true]);
+    }
+
+    [Fact]
+    public async Task Calls_wait_for_the_callers_that_are_woken_until_they_are_half_of_all()
+    {
+        for (var i = 0; i < 4; i++) _stream.OnCallerWoken();
+        List<OpenCall> calls = [Begin(Put("a")), Begin(Put("b")), Begin(Put("c"))];
+        await Task.WhenAll(calls.Select(call => call.Task)).InTime();
+        _rig.Node.Requests.ShouldBe(0);
+
+        calls.Add(Begin(Put("d")));
+
+        (await Task.WhenAll(calls.Select(call => call.WaitForEndAsync(default))).InTime()).ShouldAllBe(answer => answer != null);
+    }
+
+    [Fact]
+    public void Long_answers_leave_in_several_messages_and_the_last_one_ends_the_stream()
+    {
+        var answers = Enumerable.Range(1, 10).Select(id => new StreamedAnswer { Id = id, Response = Text(new('v', 400)) }).ToList();
+
+        var pieces = CallService.Split(new() { Answers = { answers }, IgnoresFrom = 11 }, pieceBytes: 1000).ToList();
+
+        pieces.SelectMany(piece => piece.Answers).ShouldBe(answers);
+        pieces.Select(piece => (piece.Answers.Count, piece.IgnoresFrom)).ShouldBe([(3, 0), (3, 0), (3, 0), (1, 11)]);
+    }
+
     private static ByteString Text(string text) => ByteString.CopyFromUtf8(text);
 
     private static PutRequest Put(string key, int valueBytes = 0) => new() { Key = Text(key), Value = Text(new('v', valueBytes)) };
 
     private static Task<RpcException> FailAsync(Task call) => Assert.ThrowsAsync<RpcException>(() => call.InTime());
 
+    private OpenCall Begin(PutRequest put) =>
+        _stream.TryStart(CommandKind.Put, put.ToByteString(), ByteString.Empty, TimeSpan.FromMinutes(5), default)!;
+
     private Task<ByteString?> Start(CommandKind kind, IMessage request, TimeSpan? timeout = null, CancellationToken token = default) =>
         TryStart(kind, request, timeout ?? TimeSpan.FromMinutes(5), token) ?? throw new InvalidOperationException("The stream is closed.");
 
     private Task<ByteString?>? TryStart(CommandKind kind, IMessage request, TimeSpan timeout, CancellationToken token) =>
-        _stream.TryStart(kind, request.ToByteString(), ByteString.Empty, DateTime.UtcNow + timeout, token);
+        _stream.TryStart(kind, request.ToByteString(), ByteString.Empty, timeout, token)?.WaitForEndAsync(token);
 }

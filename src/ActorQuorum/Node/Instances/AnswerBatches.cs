@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -17,13 +18,6 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     // The backlog per thread above which another thread is started.
     private const int AnswersPerThread = 64;
 
-    /// <summary>The work that follows the answers that this thread is delivering.</summary>
-    [ThreadStatic]
-    private static Queue<Action>? s_afterBatch;
-
-    [ThreadStatic]
-    private static bool s_isDelivering;
-
     private readonly ConcurrentQueue<LocalRequest> _answers = new();
     private int _waiting;
     private int _threads;
@@ -33,12 +27,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
     {
     }
 
-    /// <summary>Runs an action after the other answers of this thread's batch, or at once if it is not delivering any.</summary>
-    public static void RunAfterBatch(Action action)
-    {
-        if (s_isDelivering) (s_afterBatch ??= new()).Enqueue(action);
-        else action();
-    }
+    private Action Start => field ??= () => schedule(this);
 
     /// <summary>Queues an answer for delivery. The request's continuation runs inline and must not block.</summary>
     public void Add(LocalRequest request)
@@ -51,14 +40,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
 
     void IThreadPoolWorkItem.Execute()
     {
-        s_isDelivering = true;
-        Deliver();
-        s_isDelivering = false;
-        while (s_afterBatch?.TryDequeue(out var action) == true) action();
-    }
-
-    private void Deliver()
-    {
+        using var batch = ThreadBatch.Begin();
         var startedAt = time.GetTimestamp();
         while (_answers.TryDequeue(out var next))
         {
@@ -77,6 +59,7 @@ internal sealed class AnswerBatches(int maxThreads, TimeProvider time, Action<IT
 
     private void TryStart(int threads)
     {
-        if (Interlocked.CompareExchange(ref _threads, threads + 1, threads) == threads) schedule(this);
+        // The actors may have more answers. A thread that began now would deliver the first ones alone.
+        if (Interlocked.CompareExchange(ref _threads, threads + 1, threads) == threads) EventLoop.RunAfterWork(Start);
     }
 }

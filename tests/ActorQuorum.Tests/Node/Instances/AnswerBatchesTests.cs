@@ -1,5 +1,6 @@
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Tests.Node.Instances;
 
@@ -28,6 +29,17 @@ public sealed class AnswerBatchesTests
 
         while (_pool.TryDequeue(out var work)) work.Execute();
         _delivered.ShouldBe(10);
+    }
+
+    [Fact]
+    public void Delivery_begins_when_the_actors_have_given_all_their_answers()
+    {
+        EventLoop.Lend();
+        AddAnswers(10, maxThreads: 1, cost: TimeSpan.Zero);
+        var early = _pool.Count;
+        EventLoop.EndLending();
+
+        (early, _pool.Count).ShouldBe((0, 1));
     }
 
     private void AddAnswers(int count, int maxThreads, TimeSpan cost)

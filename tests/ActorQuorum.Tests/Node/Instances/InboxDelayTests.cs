@@ -1,4 +1,5 @@
 using ActorQuorum.Node.Instances;
+using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Tests.Node.Instances;
 
@@ -20,5 +21,19 @@ public sealed class InboxDelayTests
             time.Advance(InboxDelay.Limit / 4);
             return isBusy;
         }
+    }
+
+    [Fact]
+    public void The_calls_of_a_batch_leave_at_its_end_on_its_own_thread()
+    {
+        List<int> senders = [];
+        var delay = new InboxDelay(() => senders.Add(Environment.CurrentManagedThreadId), new ManualTime(), () => true);
+        using (ThreadBatch.Begin())
+        {
+            using (ThreadBatch.Begin()) delay.Begin();
+            senders.ShouldBeEmpty();
+        }
+
+        senders.ShouldBe([Environment.CurrentManagedThreadId]);
     }
 }
