@@ -12,15 +12,15 @@ internal sealed class DiskThread : IDiskThread, IDisposable
 {
     private readonly ActorLifetime _lifetime;
     private readonly Thread _thread;
-
-    /// <summary>Signals a new job. A SemaphoreSlim would spin before blocking, which wastes CPU time on long waits.</summary>
-    private readonly AutoResetEvent _hasJob = new(false);
+    private readonly WakeSignal _hasJob = new();
+    private readonly Action _wake;
     private (Action Write, Action Flush, Action Done) _job;
     private volatile bool _isDisposed;
 
     public DiskThread(ActorLifetime lifetime, string name)
     {
         _lifetime = lifetime;
+        _wake = _hasJob.Set;
         _thread = new Thread(Work) { IsBackground = true, Name = $"actorquorum {name}" };
         _thread.Start();
     }
@@ -29,7 +29,9 @@ internal sealed class DiskThread : IDiskThread, IDisposable
     {
         if (_isDisposed) return;
         _job = (write, flush, done);
-        _hasJob.Set();
+
+        // The woken thread can take this core. A leader's appends must leave before that, because they have the longer way.
+        EventLoop.RunAfterWork(_wake);
     }
 
     /// <summary>Waits for the current job to finish. Later jobs are ignored.</summary>
@@ -38,16 +40,14 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         if (_isDisposed) return;
         _isDisposed = true;
         _hasJob.Set();
-        if (Thread.CurrentThread == _thread) return;
-        _thread.Join();
-        _hasJob.Dispose();
+        if (Thread.CurrentThread != _thread) _thread.Join();
     }
 
     private void Work()
     {
         while (true)
         {
-            _hasJob.WaitOne();
+            _hasJob.Wait();
             if (_isDisposed) return;
             _lifetime.Guard(RunJob);
         }
