@@ -63,10 +63,10 @@ internal sealed class PendingRequests(Replica node)
     {
         request.Id = ++_lastId;
         request.Deadline = now + request.Timeout;
-        if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
-        _byId.Add(request.Id, request);
-        _sizeBytes += request.Payload.Length;
-        CommandCount += request.OwnCommands;
+        Track(request);
+
+        // If a batch is split, its puts take the next ids. So they keep their place before later commands.
+        if (request.ReplyTo is BatchReply batch) _lastId += batch.Puts.Length;
     }
 
     public Request? Find(long id) => _byId.GetValueOrDefault(id);
@@ -138,7 +138,8 @@ internal sealed class PendingRequests(Replica node)
         {
             if (put.IsCancelled) continue;
             put.Batch = null;
-            Add(put, put.Deadline - put.Timeout);
+            put.Id = request.Id + 1 + puts.Count;
+            Track(put);
             puts.Add(put);
         }
 
@@ -231,4 +232,12 @@ internal sealed class PendingRequests(Replica node)
         _ => (QuorumError.OutcomeUnknown,
             $"no answer within {timeout}; the command may or may not take effect: read the data before you retry"),
     };
+
+    private void Track(Request request)
+    {
+        if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
+        _byId.Add(request.Id, request);
+        _sizeBytes += request.Payload.Length;
+        CommandCount += request.OwnCommands;
+    }
 }

@@ -19,6 +19,8 @@ internal sealed class RecordedPeers : IPeers
 
     public TimeSpan? ReceiptAge { get; set; }
 
+    public int? Level { get; set; }
+
     public PeerQueue Queue { get; set; }
 
     public List<MemberId> Known { get; } = [];
@@ -50,6 +52,8 @@ internal sealed class RecordedPeers : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, IsUp);
+
+    public int? GetSupportedLevel(MemberId member) => Level;
 
     public PeerQueue MeasureQueue(MemberId member) => Queue;
 

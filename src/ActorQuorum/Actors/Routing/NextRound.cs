@@ -21,6 +21,9 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     private const int MaxCommands = 1024;
     private const int MaxBytes = 128 << 10;
 
+    /// <summary>Once in each round, this many commands need not wait, so that the leader and its followers work in parallel.</summary>
+    public const int OverlapCommands = 16;
+
     private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, node.Options.Limits.RequestSizeBytes);
     private readonly Round _proposed = new();
     private readonly List<Request> _commands = [];
@@ -31,6 +34,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
 
     /// <summary>The last command of the leader's round, or zero.</summary>
     private long _roundEndId;
+    private bool _hasOverlapped;
 
     public void Add(Request command)
     {
@@ -47,6 +51,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     {
         if (requestId != _roundEndId) return;
         _roundEndId = 0;
+        _hasOverlapped = false;
         _proposed.End(context.Now);
     }
 
@@ -94,8 +99,11 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     private bool MustWait(MemberId leader)
     {
         if (leader.IsNone) return false;
-        var round = leader == node.Self ? _proposed : context.LogWrite;
-        return round.TryAwait(context.Now);
+        if (leader != node.Self) return context.LogWrite.TryAwait(context.Now);
+        if (!_proposed.TryAwait(context.Now)) return false;
+        if (_hasOverlapped || _commands.Count < OverlapCommands) return true;
+        _hasOverlapped = true;
+        return false;
     }
 
     private void AddPut(Request put)

@@ -1,6 +1,8 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Routing;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -56,6 +58,65 @@ public sealed class RoundTests
         Put("c");
 
         _node.TakeProposals().Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public void Many_commands_overlap_a_round_but_only_once()
+    {
+        Lead();
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+
+        PutMany();
+        PutBatch.CountIn(_node.TakeProposals().ShouldHaveSingleItem().Payload).ShouldBe(NextRound.OverlapCommands);
+        PutMany();
+        _node.TakeProposals().ShouldBeEmpty();
+
+        Apply(first);
+        _node.TakeProposals().ShouldHaveSingleItem();
+        PutMany();
+        _node.TakeProposals().ShouldHaveSingleItem();
+
+        void PutMany()
+        {
+            for (var i = 0; i < NextRound.OverlapCommands; i++) Put("a");
+        }
+    }
+
+    [Fact]
+    public void The_puts_of_a_split_batch_stay_before_a_later_command()
+    {
+        _node.Turn(NodeRig.Other);
+        _node.Context.LogWrite.Begin(_node.Context.Now);
+        Put("a");
+        Put("b");
+        Ask(StoredText.Delete("a"));
+        _node.Peers.IsUp = false;
+        _node.EndLogWrite();
+        _node.Advance(TimeSpan.Zero);
+
+        _node.Peers.IsUp = true;
+        _node.Advance(TimeSpan.Zero);
+
+        _node.Peers.Sent.OfType<RequestBatch>().ShouldHaveSingleItem().Forwards.Select(forward => GetKind(forward.Payload))
+            .ShouldBe([CommandKind.Put, CommandKind.Put, CommandKind.DeleteRange]);
+    }
+
+    [Fact]
+    public void A_leader_that_slows_writers_gives_turns_to_the_puts_of_a_batch_and_not_to_the_batch()
+    {
+        _node.Peers.Level = FeatureLevel.Current;
+        _node.Follow(new Membership([new Voter(NodeRig.Self, 1), new Voter(NodeRig.Other, 1)]));
+        Lead();
+        _node.Tell(new FromPeer(NodeRig.Other, new WritePace(1000, long.MaxValue)));
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+        Put("a");
+        Put("b");
+
+        Apply(first);
+
+        _node.Node.Tally.SlowedWrites.ShouldBe(2);
     }
 
     [Fact]
