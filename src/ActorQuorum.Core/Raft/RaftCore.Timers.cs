@@ -11,6 +11,9 @@ internal sealed partial class RaftCore
     private TimeSpan _nextGrace;
     private bool _wasLastTickLate;
 
+    /// <summary>When a leader sends its next heartbeat, or another member starts an election.</summary>
+    public TimeSpan NextDeadline => Role == Role.Leader ? _heartbeatDeadline : _electionDeadline;
+
     /// <summary>The longest normal gap between two ticks. A longer gap means that the process was paused.</summary>
     private TimeSpan PauseTolerance => _options.ElectionTimeout / 2;
 

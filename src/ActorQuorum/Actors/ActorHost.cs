@@ -13,6 +13,8 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
 {
     private readonly long _started = time.GetTimestamp();
     private long _upkeepDueAt = long.MaxValue;
+    private long _coreDueAt;
+    private long _skippedTime;
     private volatile bool _isStorageBusy;
     private volatile bool _isUpkeepBusy;
     private volatile bool _areValuesBeingWritten;
@@ -57,6 +59,20 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     {
         get => new(Volatile.Read(ref _upkeepDueAt));
         set => Volatile.Write(ref _upkeepDueAt, value.Ticks);
+    }
+
+    /// <summary>When the core's next heartbeat or election is due.</summary>
+    public TimeSpan CoreDueAt
+    {
+        get => new(Volatile.Read(ref _coreDueAt));
+        set => Volatile.Write(ref _coreDueAt, value.Ticks);
+    }
+
+    /// <summary>The total time of the ticks that <see cref="IdleTicks"/> has left out.</summary>
+    public TimeSpan SkippedTime
+    {
+        get => new(Volatile.Read(ref _skippedTime));
+        set => Volatile.Write(ref _skippedTime, value.Ticks);
     }
 
     /// <summary>Whether the UpkeepActor knows that new values are waiting. The StorageActor sets it when it wakes that actor.</summary>

@@ -7,6 +7,9 @@ internal enum ClockMessage
 {
     TimerFired,
 
+    /// <summary>The timer has left out one or more events before this one.</summary>
+    TimerFiredAfterRest,
+
     ElectionTicked,
 
     NodeTicked,
@@ -37,6 +40,10 @@ internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.Max
         switch (message)
         {
             case ClockMessage.TimerFired: OnTimer(); break;
+            case ClockMessage.TimerFiredAfterRest:
+                _timerEvents = TicksPerNodeTick - 1;
+                OnTimer();
+                break;
             case ClockMessage.ElectionTicked: _isElectionTickPending = false; break;
             case ClockMessage.NodeTicked: _isNodeTickPending = false; break;
             default: Unhandled(message); break;

@@ -46,5 +46,12 @@ public sealed class ClockActorTests
         (_rig.Storage.Count, _rig.Snapshots.Count).ShouldBe((1, 1));
     }
 
+    [Fact]
+    public void The_node_gets_the_first_tick_after_a_rest()
+    {
+        Tell(ClockMessage.TimerFiredAfterRest);
+        _rig.Node.ShouldBe([NodeTick.Instance]);
+    }
+
     private void Tell(ClockMessage message) => _rig.Tell(_clock, message);
 }

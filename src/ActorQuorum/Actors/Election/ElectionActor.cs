@@ -31,6 +31,9 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private bool _hasHadLeader;
     private long _lastSentToApply;
 
+    /// <summary>The time without the ticks that an idle node has left out, which are no pause.</summary>
+    private TimeSpan TickedTime => _context.Now - _context.SkippedTime;
+
     protected override void Handle(object message)
     {
         // The published index can include a snapshot that the core has not heard of yet.
@@ -94,7 +97,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         foreach (var change in effects.RoleChanges)
         {
             // A node that is starting pauses often, and its first election needs no explanation.
-            _roles.Write(change, _hasHadLeader ? _pauses.Describe(_context.Now) : null);
+            _roles.Write(change, _hasHadLeader ? _pauses.Describe(TickedTime) : null);
             _hasHadLeader |= !change.Leader.IsNone;
             _priorities.OnRoleChange(change);
             node.Tally.RecordRoleChange(change);
@@ -132,7 +135,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private void OnTick(Tick tick)
     {
         _context.Clock.Tell(ClockMessage.ElectionTicked);
-        _pauses.OnTick(_context.Now);
+        _pauses.OnTick(TickedTime);
         Step(tick);
         if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);
@@ -144,6 +147,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     {
         var status = node.View.Core = node.View.Core.Update(core);
         if (effects.Configuration is { } configuration) node.View.ApplyConfiguration(configuration);
+        _context.CoreDueAt = core.NextDeadline;
         node.Tally.RecordStatus(status.Term, status.Leader, status.CommitIndex);
         return status;
     }

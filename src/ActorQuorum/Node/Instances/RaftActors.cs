@@ -33,8 +33,8 @@ internal sealed class RaftActors
         context.Clock = context.Start("clock", () => new ClockActor(context));
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
-        var period = node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat;
-        _timer = context.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, period, period);
+        var ticks = new IdleTicks(context, node, Pending);
+        _timer = context.Time.CreateTimer(static ticks => ((IdleTicks)ticks!).OnTimer(), ticks, ticks.Period, ticks.Period);
     }
 
     public ActorHost Context { get; }

@@ -1,5 +1,12 @@
 namespace ActorQuorum.Platform.Threads;
 
+/// <summary>The state of a periodic timer can implement this, so that <see cref="ThreadedTime"/> leaves out needless ticks.</summary>
+internal interface ISkipsTicks
+{
+    /// <summary>Called after each tick. Returns how many of the following ticks to leave out.</summary>
+    int CountNeedlessTicks();
+}
+
 /// <summary>
 /// The system clock, with a dedicated thread for each periodic timer. The runtime's timers wake two threads several times per
 /// tick, which accounted for a fifth of an idle node's CPU time.
@@ -55,7 +62,7 @@ internal sealed class ThreadedTime : TimeProvider
                 EventLoop.EndLending();
 
                 // Tick at a fixed rate, but skip the ticks that a busy machine missed.
-                next += _period;
+                next += _period * (1 + ((_state as ISkipsTicks)?.CountNeedlessTicks() ?? 0));
                 var now = Instance.GetElapsedTime(started);
                 if (next < now) next = now;
             }

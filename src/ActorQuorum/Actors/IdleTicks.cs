@@ -1,0 +1,41 @@
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors;
+
+/// <summary>
+/// Passes the timer's events to the ClockActor, and lets an idle node sleep through those before the core's next deadline. So heartbeats
+/// and elections begin at the same ticks as on a busy node. Only the timer's thread uses this class.
+/// </summary>
+internal sealed class IdleTicks(ActorHost context, Replica node, PendingRequests pending) : ISkipsTicks
+{
+    /// <summary>The core takes a gap of half an election timeout for a pause of the process.</summary>
+    private readonly TimeSpan _maxGap = node.Options.Election.Timeout / 4;
+
+    private long _lastIndex;
+    private int _skipped;
+
+    public TimeSpan Period { get; } = node.Options.Election.Heartbeat / ClockActor.TicksPerHeartbeat;
+
+    /// <summary>Returns how many ticks can be left out without missing a deadline, or exceeding the longest gap.</summary>
+    public static int CountBefore(TimeSpan untilDeadline, TimeSpan period, TimeSpan maxGap) =>
+        (int)Math.Max(0, Math.Min(untilDeadline.Ticks / period.Ticks, (maxGap.Ticks / period.Ticks) - 1));
+
+    public void OnTimer()
+    {
+        context.SkippedTime += _skipped * Period;
+        context.Clock.Tell(_skipped > 0 ? ClockMessage.TimerFiredAfterRest : ClockMessage.TimerFired);
+    }
+
+    public int CountNeedlessTicks()
+    {
+        var core = node.View.Core;
+        var isIdle = !core.Leader.IsNone && core.LastIndex == _lastIndex && pending.Count == 0
+            && !context.IsStorageBusy && !context.IsUpkeepBusy;
+        _lastIndex = core.LastIndex;
+        _skipped = isIdle ? CountBefore(context.CoreDueAt - context.Now, Period, _maxGap) : 0;
+        return _skipped;
+    }
+}
