@@ -6,13 +6,14 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// Passes the timer's events to the ClockActor, and lets an idle node sleep through those before the core's next deadline. So heartbeats
-/// and elections begin at the same ticks as on a busy node. Only the timer's thread uses this class.
+/// Passes the timer's events to the ClockActor, and lets an idle node sleep through those before the core's next deadline. New work does
+/// not end the sleep, so that is short. Only the timer's thread uses this class.
 /// </summary>
 internal sealed class IdleTicks(ActorHost context, Replica node, PendingRequests pending) : ISkipsTicks
 {
     /// <summary>The core takes a gap of half an election timeout for a pause of the process.</summary>
-    private readonly TimeSpan _maxGap = node.Options.Election.Timeout / 4;
+    private readonly TimeSpan _maxGap =
+        TimeSpan.FromTicks(Math.Min(node.Options.Election.Timeout.Ticks / 4, 2 * node.Options.Election.Heartbeat.Ticks));
 
     private long _lastIndex;
     private int _skipped;

@@ -1,5 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Tests.Actors.Routing;
+using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Actors;
 
@@ -47,5 +48,17 @@ public sealed class IdleTicksTests
 
         ticks.OnTimer();
         node.Context.SkippedTime.ShouldBe(expected * ticks.Period);
+    }
+
+    [Fact]
+    public void A_long_election_timeout_does_not_delay_the_deadlines_of_requests()
+    {
+        var rig = new ActorRig();
+        var options = TestReplica.Options with { Election = new() { Timeout = TimeSpan.FromMinutes(1) } };
+        var node = TestReplica.Create(new RecordedPeers(), options);
+        node.View.Core = new(Role.Follower, 1, NodeRig.Other, 0, 0, true);
+        rig.Context.CoreDueAt = TimeSpan.FromMinutes(1);
+
+        new IdleTicks(rig.Context, node, new(node)).CountNeedlessTicks().ShouldBe(3);
     }
 }
