@@ -29,7 +29,11 @@ internal sealed class CallService(
         var open = new OpenCalls(calls, budget);
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, drain.BegunToken);
         using var abort = context.CancellationToken.UnsafeRegister(static open => ((OpenCalls)open!).Abandon(), open);
-        var reading = ReadAsync(requestStream, open, http, reads.Token);
+
+        // The reader lends its thread to the actors, which must not see this request's trace and log scopes.
+        Task reading;
+        using (ExecutionContext.SuppressFlow())
+            reading = Task.Run(() => ReadAsync(requestStream, open, http, reads.Token), CancellationToken.None);
         responseStream.WriteOptions = s_bufferHint;
         try
         {

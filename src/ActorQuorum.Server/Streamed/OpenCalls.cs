@@ -103,7 +103,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
                 if (_isAbandoned) return null;
                 if (_unsent.Answers.Count > 0 || _unsent.IgnoresFrom > 0) return TakeUnsent();
                 if (_isClosed && _running.Count == 0) return null;
-                _news = new();
+                _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
                 news = _news.Task;
             }
 
@@ -158,11 +158,8 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
 
     private void Notify()
     {
-        if (_news is not { } news) return;
+        // The answers of a batch share a message.
+        if (_news is { } news && !ThreadBatch.TryRunAfter(news.SetResult)) news.SetResult();
         _news = null;
-
-        // The answers of a batch share a message. The sender must not continue within the lock.
-        if (!ThreadBatch.TryRunAfter(news.SetResult))
-            ThreadPool.UnsafeQueueUserWorkItem(static news => news.SetResult(), news, preferLocal: false);
     }
 }

@@ -155,9 +155,12 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_caller_that_blocks_its_thread_for_a_further_call_gets_the_answer()
     {
+        _rig.Node.BlocksRequests = true;
         var callers = Enumerable.Range(0, 3).Select(_ => Begin(Put("a")).Task.ContinueWith(
             _ => Start(CommandKind.Put, Put("b")).Wait(Eventually.Deadline), default, TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default));
+            TaskScheduler.Default)).ToList();
+
+        _rig.Node.Release();
 
         (await Task.WhenAll(callers).InTime()).ShouldBe([true, true, true]);
     }
