@@ -17,7 +17,7 @@ internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
     /// <summary>The fields of such a message take about as much memory as its call.</summary>
     private const int SmallBytes = 256;
 
-    /// <summary>The limit for a request with a list. The only such list holds the addresses of a member.</summary>
+    /// <summary>The limit for a request with a list. A member's addresses and a batch of calls are such lists.</summary>
     private const int MaxListFields = 1024;
 
     /// <summary>The KV service takes raw bytes, and the Watch service has a parser with its own limits.</summary>

@@ -5,7 +5,10 @@ namespace ActorQuorum.Server.Http;
 
 internal static class ClientDisconnect
 {
+    /// <summary>Kestrel fails the read of a reset stream before it cancels the request, and has no exception type for that.</summary>
+    private const string ResetMessage = "The client reset the request stream.";
+
     public static bool IsClientDisconnect(this Exception error, HttpContext context) =>
-        error is ConnectionResetException or ConnectionAbortedException
+        error is ConnectionResetException or ConnectionAbortedException or IOException { Message: ResetMessage }
         || (error is OperationCanceledException or IOException && context.RequestAborted.IsCancellationRequested);
 }
