@@ -35,7 +35,7 @@ internal sealed record HealthAnswer(string? Failure)
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
-            return new($"no answer in {timeout.TotalSeconds:0.#} s");
+            return new($"no answer in {Deadline.Format(timeout)}");
         }
         catch (RpcException e)
         {

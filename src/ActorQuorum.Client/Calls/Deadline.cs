@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace ActorQuorum.Client.Calls;
 
@@ -9,4 +10,7 @@ internal readonly record struct Deadline(long StartedAt, TimeSpan Timeout)
         Timeout - Stopwatch.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
     public static Deadline After(TimeSpan timeout) => new(Stopwatch.GetTimestamp(), timeout);
+
+    public static string Format(TimeSpan time) =>
+        $"{time.TotalSeconds.ToString(time.TotalSeconds < 1 ? "0.###" : "0.#", CultureInfo.InvariantCulture)} s";
 }

@@ -104,8 +104,8 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
             throw _isConnected
-                ? CreateException(CallFailure.AnswerLost, $"no answer in {timeout.TotalSeconds:0.#} s", e)
-                : CreateException(CallFailure.NotSent, $"no connection in {timeout.TotalSeconds:0.#} s", e);
+                ? CreateException(CallFailure.AnswerLost, $"no answer in {Deadline.Format(timeout)}", e)
+                : CreateException(CallFailure.NotSent, $"no connection in {Deadline.Format(timeout)}", e);
         }
         catch (RpcException e)
         {

@@ -125,7 +125,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
                 if (deadline.Remaining <= 2 * pause)
                 {
                     if (pause == s_firstPause) throw;
-                    var reason = $"no answer within {deadline.Timeout.TotalSeconds:0.#} s, despite retries (the last one: {e.Message})";
+                    var reason = $"no answer within {Deadline.Format(deadline.Timeout)}, despite retries (the last one: {e.Message})";
                     throw new CallFailedException(CallFailure.AnswerLost, reason, unanswered)
                     {
                         Address = unanswered.Address,

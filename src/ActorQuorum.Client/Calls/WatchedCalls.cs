@@ -40,8 +40,10 @@ internal static class WatchedCalls
             {
                 return await call.ConfigureAwait(false);
             }
-            catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
+            catch (OperationCanceledException e)
             {
+                // The exception must name the caller's token, and not the linked one.
+                cancellationToken.ThrowIfCancellationRequested();
                 if (!isWrite && abandon.IsCancellationRequested) continue;
                 throw new CallFailedException(CallFailure.AnswerLost, "the node hangs, or has no leader", e) { Address = used?.Address };
             }

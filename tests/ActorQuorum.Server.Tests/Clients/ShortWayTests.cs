@@ -1,4 +1,5 @@
 using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
 using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.Stores;
@@ -88,6 +89,28 @@ public sealed class ShortWayTests
 
         (await reading.InTime()).ShouldBeNull();
     }
+
+    [Fact]
+    public async Task A_cancelled_call_names_the_token_of_its_caller()
+    {
+        await using ServerRig first = await ServerRig.OpenAsync(), second = await ServerRig.OpenAsync();
+        using var client = new QuorumClient(
+            new QuorumClientOptions { Endpoints = [first.Server.Address, second.Server.Address], RequestTimeout = Eventually.Deadline });
+        using var cancellation = new CancellationTokenSource();
+        first.Node.BlocksLinearizableQueries = second.Node.BlocksLinearizableQueries = true;
+        var reading = client.Store.GetAsync("a", cancellationToken: cancellation.Token);
+        await Eventually.ShouldBeAsync(() => first.Node.Waiting + second.Node.Waiting == 1, "the read waits");
+
+        await cancellation.CancelAsync();
+
+        (await Assert.ThrowsAnyAsync<OperationCanceledException>(() => reading.InTime())).CancellationToken.ShouldBe(cancellation.Token);
+    }
+
+    [Theory]
+    [InlineData(8, "0.008 s")]
+    [InlineData(4987, "5 s")]
+    public void A_short_timeout_is_not_shown_as_zero(int milliseconds, string expected) =>
+        Deadline.Format(TimeSpan.FromMilliseconds(milliseconds)).ShouldBe(expected);
 
     [Fact]
     public async Task A_streamed_read_moves_on_if_its_node_gets_stuck()
