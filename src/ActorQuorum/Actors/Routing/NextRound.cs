@@ -21,8 +21,11 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     private const int MaxCommands = 1024;
     private const int MaxBytes = 128 << 10;
 
-    /// <summary>Once in each round, this many commands need not wait, so that the leader and its followers work in parallel.</summary>
-    public const int OverlapCommands = 16;
+    /// <summary>
+    /// This many commands cost about as much as a round. Once in each round they need not wait, so that the leader and its followers work
+    /// in parallel.
+    /// </summary>
+    public const int OverlapCommands = 24;
 
     private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, node.Options.Limits.RequestSizeBytes);
     private readonly Round _proposed = new();
