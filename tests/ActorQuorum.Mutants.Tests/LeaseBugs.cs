@@ -16,7 +16,7 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("keep-alive answered before the leadership is confirmed",
             new Edit(Requests,
                 "request.Stage = RequestStage.InCore;",
-                "request.Stage = RequestStage.InCore; if (request.Kind == RequestKind.Lease) { Answer(request); return; }"))
+                "request.Stage = RequestStage.InCore; if (request.Kind == RequestKind.Lease) { _answers.Answer(request); return; }"))
             with { Faults = ["Partition", "Pause"] },
         Bug("lease renewed after its expiry was proposed",
             new Edit(Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),

@@ -6,7 +6,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Appends;
-using Akka.Actor;
 
 namespace ActorQuorum.Actors.Routing;
 
@@ -20,8 +19,8 @@ internal sealed class RequestRouter(
     private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory, node.Memory.Account?.ForwardedAnswerBytes);
     private readonly OwnSession _session = new(node, pending);
     private readonly PendingGrowth _growth = new(node.View, node.Options.Log.GetOvershootBytes());
+    private readonly RequestAnswers _answers = new(context, node, pending, leases);
     private readonly List<Request> _reads = [];
-    private readonly List<(long RequestId, long Index)> _waits = [];
     private ShutdownReason? _shutdown;
     private MemberId _leader;
 
@@ -76,7 +75,7 @@ internal sealed class RequestRouter(
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
-        if (reply.Error is not { } error) AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
+        if (reply.Error is not { } error) _answers.AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
 
         // After these two errors, the request had no effect, so it is safe to retry.
         else if (error is QuorumError.NoLeader or QuorumError.Stopped) pending.Defer(request);
@@ -88,6 +87,7 @@ internal sealed class RequestRouter(
     {
         var hasNewLeader = turn.Status.Leader != _leader && !turn.Status.Leader.IsNone;
         _leader = turn.Status.Leader;
+        _answers.IsLeading = _leader == node.Self;
         foreach (var refused in turn.Refused)
         {
             OnEnded(refused.RequestId);
@@ -99,7 +99,7 @@ internal sealed class RequestRouter(
         }
 
         if (turn.Membership is { } membership) MembershipAnswers.Deliver(membership, pending, node.View.State.View.Revision);
-        foreach (var ready in turn.Reads) OnReadsConfirmed(ready);
+        foreach (var ready in turn.Reads) _answers.OnReadsConfirmed(ready);
 
         // A former leader may never answer. This node's own core refuses the queries that it still has.
         foreach (var request in hasNewLeader ? pending.GetSent() : [])
@@ -116,8 +116,8 @@ internal sealed class RequestRouter(
         if (pending.Find(wait.RequestId) is not { } request) return;
         if (wait.End == WaitEnd.Applied)
         {
-            if (wait.Result is { } result) Complete(request, request.Result ?? result, wait.Index, isFromEntry: true);
-            else if (request.Stage == RequestStage.InStorage) Answer(request);
+            if (wait.Result is { } result) _answers.Complete(request, request.Result ?? result, wait.Index, isFromEntry: true);
+            else if (request.Stage == RequestStage.InStorage) _answers.Answer(request);
         }
         else if (request.Stage == RequestStage.InCore)
         {
@@ -165,8 +165,7 @@ internal sealed class RequestRouter(
     {
         Next.EndTurn(_leader);
         RouteReads();
-        if (_waits.Count > 0) context.Storage.Tell(new AwaitIndexes([.. _waits]));
-        _waits.Clear();
+        _answers.Flush();
         foreach (var unsent in _outbox.Flush())
             if (pending.Find(unsent.RequestId) is { Stage: RequestStage.Forwarded } request)
                 pending.Defer(request);
@@ -227,7 +226,7 @@ internal sealed class RequestRouter(
     {
         if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })
         {
-            Await(0, request);
+            _answers.Await(0, request);
         }
         else if (Admit(request) is { } hold)
         {
@@ -236,7 +235,7 @@ internal sealed class RequestRouter(
             // A full store must not refuse the retry of a write that has succeeded.
             if (request.Kind == RequestKind.Command && node.Store.FindEarlierResult(request.Outgoing) is { } earlier
                 && node.View.State is var state && state.View.Revision >= earlier.Revision)
-                Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
+                _answers.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);
             else pending.Refuse(request, hold.Error, hold.Reason!);
         }
@@ -310,68 +309,5 @@ internal sealed class RequestRouter(
             pending.Fail(request, QuorumError.Refused,
                 $"a request of {request.Payload.Length} bytes is not a valid membership change; run the same release on all nodes");
         }
-    }
-
-    /// <summary>For a forwarded query, the leader returns only the index, and the follower answers itself (dissertation §6.4).</summary>
-    private void OnReadsConfirmed(ReadReady ready)
-    {
-        foreach (var id in ready.RequestIds)
-        {
-            if (pending.Find(id) is not { } request) continue;
-
-            if (request.Kind == RequestKind.Lease) AnswerLease(ready.Index, request);
-            else if (request.ReplyTo is not ReplyToPeer follower) AnswerAt(ready.Index, request);
-            else if (pending.Remove(request)) follower.ReadAt(ready.Index);
-        }
-    }
-
-    /// <summary>A request that must wait always asks the StorageActor, whose answer follows the lease changes up to the index.</summary>
-    private void AnswerLease(long index, Request request)
-    {
-        if (leases.TryAnswerAtOnce(request) is not { } result) Await(index, request);
-        else if (pending.Remove(request)) request.ReplyTo.Answer(result);
-    }
-
-    private void AnswerAt(long index, Request request)
-    {
-        if (node.View.State.AppliedIndex >= index) Answer(request);
-        else Await(index, request);
-    }
-
-    private void Await(long index, Request request)
-    {
-        request.Stage = RequestStage.InStorage;
-        _waits.Add((request.Id, index));
-    }
-
-    /// <summary>Answers a command that this node has applied as the leader.</summary>
-    private void Complete(Request request, CommandResult result, long index, bool isFromEntry)
-    {
-        if (pending.HandleExpiry(request, result) || !pending.Remove(request)) return;
-        node.Tally.ProposalSeconds.Record((context.Now - (request.Deadline - request.Timeout)).TotalSeconds);
-        if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, index, isFromEntry);
-        else request.ReplyTo.Answer(result);
-    }
-
-    /// <summary>Answers a request whose index is applied.</summary>
-    private void Answer(Request request)
-    {
-        if (request.Result is { } kept)
-        {
-            if (!pending.HandleExpiry(request, kept) && pending.Remove(request)) request.ReplyTo.Answer(kept);
-            return;
-        }
-
-        var result = request.Kind == RequestKind.Lease ? leases.Answer(request) : null;
-        if (result is null && request.Kind == RequestKind.Lease)
-        {
-            if (_leader == node.Self) pending.Defer(request);
-            else pending.Requeue(request);
-            return;
-        }
-
-        if (!pending.Remove(request)) return;
-        if (result is null) request.ReplyTo.AnswerFrom(node.View.State.View);
-        else request.ReplyTo.Answer(result);
     }
 }

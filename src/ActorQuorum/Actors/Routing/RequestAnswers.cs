@@ -1,0 +1,88 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Leases;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Routing;
+
+/// <summary>Answers a request once this node has applied the entry that the answer depends on.</summary>
+internal sealed class RequestAnswers(ActorHost context, Replica node, PendingRequests pending, LeaseKeeper leases)
+{
+    private readonly List<(long RequestId, long Index)> _waits = [];
+
+    /// <summary>Whether this node leads, as far as the NodeActor has heard.</summary>
+    public bool IsLeading { get; set; }
+
+    /// <summary>Tells the StorageActor which indexes this turn's requests wait for.</summary>
+    public void Flush()
+    {
+        if (_waits.Count > 0) context.Storage.Tell(new AwaitIndexes([.. _waits]));
+        _waits.Clear();
+    }
+
+    /// <summary>For a forwarded query, the leader returns only the index, and the follower answers itself (dissertation §6.4).</summary>
+    public void OnReadsConfirmed(ReadReady ready)
+    {
+        foreach (var id in ready.RequestIds)
+        {
+            if (pending.Find(id) is not { } request) continue;
+
+            if (request.Kind == RequestKind.Lease) AnswerLease(ready.Index, request);
+            else if (request.ReplyTo is not ReplyToPeer follower) AnswerAt(ready.Index, request);
+            else if (pending.Remove(request)) follower.ReadAt(ready.Index);
+        }
+    }
+
+    /// <summary>A request that must wait always asks the StorageActor, whose answer follows the lease changes up to the index.</summary>
+    private void AnswerLease(long index, Request request)
+    {
+        if (leases.TryAnswerAtOnce(request) is not { } result) Await(index, request);
+        else if (pending.Remove(request)) request.ReplyTo.Answer(result);
+    }
+
+    public void AnswerAt(long index, Request request)
+    {
+        if (node.View.State.AppliedIndex >= index) Answer(request);
+        else Await(index, request);
+    }
+
+    public void Await(long index, Request request)
+    {
+        request.Stage = RequestStage.InStorage;
+        _waits.Add((request.Id, index));
+    }
+
+    /// <summary>Answers a command that this node has applied as the leader.</summary>
+    public void Complete(Request request, CommandResult result, long index, bool isFromEntry)
+    {
+        if (pending.HandleExpiry(request, result) || !pending.Remove(request)) return;
+        node.Tally.ProposalSeconds.Record((context.Now - (request.Deadline - request.Timeout)).TotalSeconds);
+        if (request.ReplyTo is ReplyToPeer follower) follower.Answer(result, index, isFromEntry);
+        else request.ReplyTo.Answer(result);
+    }
+
+    /// <summary>Answers a request whose index is applied.</summary>
+    public void Answer(Request request)
+    {
+        if (request.Result is { } kept)
+        {
+            if (!pending.HandleExpiry(request, kept) && pending.Remove(request)) request.ReplyTo.Answer(kept);
+            return;
+        }
+
+        var result = request.Kind == RequestKind.Lease ? leases.Answer(request) : null;
+        if (result is null && request.Kind == RequestKind.Lease)
+        {
+            if (IsLeading) pending.Defer(request);
+            else pending.Requeue(request);
+            return;
+        }
+
+        if (!pending.Remove(request)) return;
+        if (result is null) request.ReplyTo.AnswerFrom(node.View.State.View);
+        else request.ReplyTo.Answer(result);
+    }
+}
