@@ -114,6 +114,7 @@ internal sealed class GrpcMiddleware(
         catch (Exception error) when (error.IsClientDisconnect(context))
         {
             code = StatusCode.Cancelled;
+            if (!context.Response.HasStarted) Refuse(context.Response, ErrorTable.Cancelled);
         }
         finally
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.IO.Pipelines;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Tests.Endpoints;
@@ -19,9 +18,6 @@ public sealed class ResetCallTests
             var body = new Pipe();
             body.Writer.Complete(new IOException("The client reset the request stream."));
             context.Request.Body = body.Reader.AsStream();
-
-            // Only a call without a trace takes the direct path.
-            Activity.Current = null;
             return next(context);
         }));
 
