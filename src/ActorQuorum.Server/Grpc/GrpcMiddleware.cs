@@ -106,6 +106,9 @@ internal sealed class GrpcMiddleware(
 
             if (!context.Response.HasStarted && context.Response.Headers[MessageHeader] == UnhandledMessage)
             {
+                // A reset also fails the parser. In that case, this read throws.
+                var body = context.Request.BodyReader;
+                if (body.TryRead(out var read)) body.AdvanceTo(read.Buffer.Start);
                 Refuse(context.Response, ErrorTable.InvalidMessage);
             }
 
