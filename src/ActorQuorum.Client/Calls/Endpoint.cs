@@ -1,7 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text;
-using ActorQuorum.Client.Streamed;
 using ActorQuorum.Etcd;
 using Grpc.Core;
 using Grpc.Net.Client;
@@ -55,7 +54,6 @@ internal sealed class Endpoint : IDisposable
         _maxAnswerBytes = maxAnswerBytes;
         _channel = OpenChannel();
         Calls = _channel.CreateCallInvoker();
-        SmallCalls = new(Calls);
     }
 
     public Uri Url { get; }
@@ -75,8 +73,6 @@ internal sealed class Endpoint : IDisposable
     }
 
     public CallInvoker Calls { get; }
-
-    public SmallCalls SmallCalls { get; }
 
     /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
     public CallInvoker WatchCalls

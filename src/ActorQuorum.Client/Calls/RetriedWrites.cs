@@ -5,7 +5,7 @@ using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>What a caller has already done for a write.</summary>
+/// <summary>The steps of a write that its caller has already taken.</summary>
 /// <param name="Number">The write's number, or null if it has none yet.</param>
 /// <param name="Node">The endpoint at which the first attempt has begun, or null.</param>
 internal readonly record struct WriteStart(WriteSession.Write? Number, Endpoint? Node);
@@ -36,7 +36,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     /// <param name="isNewMethod">
     /// Whether the method needs a feature level. A server that lacks either then proves that no attempt has had an effect.
     /// </param>
-    /// <param name="begun">What the caller has already done.</param>
+    /// <param name="begun">The steps that the caller has already taken.</param>
     /// <param name="cancellationToken">Cancels the call. The write may still take effect.</param>
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async Task<T> CallAsync<T>(

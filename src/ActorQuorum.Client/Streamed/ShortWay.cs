@@ -15,13 +15,15 @@ internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, Byt
 internal sealed class ShortWay(EndpointGroup endpoints)
 {
     private readonly RetriedWrites _writes = new(endpoints);
+    private readonly Dictionary<Endpoint, SmallCalls> _calls =
+        endpoints.Endpoints.ToDictionary(node => node, node => new SmallCalls(node.Calls));
 
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async Task<ByteString> ReadAsync(RawCall read, bool needsLeader, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var deadline = Deadline.After(timeout);
         var node = endpoints.Responsive;
-        var begun = node?.SmallCalls.TryStream(read, ByteString.Empty, timeout, cancellationToken);
+        var begun = node is null ? null : _calls[node].TryStream(read, ByteString.Empty, timeout, cancellationToken);
         if (begun is not null)
         {
             using (begun.CancelWith(cancellationToken)) await begun.Task.ConfigureAwait(false);
@@ -45,10 +47,10 @@ internal sealed class ShortWay(EndpointGroup endpoints)
 
         // A stream cannot carry an idempotency key.
         var node = key.IsEmpty ? endpoints.Responsive : null;
-        using var number = node is { SmallCalls.HasStream: true } ? _writes.Session?.Begin() : null;
+        using var number = node is not null && _calls[node].HasStream ? _writes.Session?.Begin() : null;
         var begun = number is null
             ? null
-            : node!.SmallCalls.TryStream(write, UnsafeByteOperations.UnsafeWrap(number.Bytes), timeout, cancellationToken);
+            : _calls[node!].TryStream(write, UnsafeByteOperations.UnsafeWrap(number.Bytes), timeout, cancellationToken);
         if (begun is not null)
         {
             using (begun.CancelWith(cancellationToken)) await begun.Task.ConfigureAwait(false);
@@ -65,8 +67,8 @@ internal sealed class ShortWay(EndpointGroup endpoints)
     }
 
     /// <summary>The first use of the result awaits <paramref name="begun"/>, unless that is null. All others are unary calls.</summary>
-    private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun, bool isPlain = true) =>
+    private Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun, bool isPlain = true) =>
         (node, options) => isPlain
-            ? node.SmallCalls.Start(call, Interlocked.Exchange(ref begun, null), options)
+            ? _calls[node].Start(call, Interlocked.Exchange(ref begun, null), options)
             : node.Calls.AsyncUnaryCall(call.Method, null, options, call.Request);
 }

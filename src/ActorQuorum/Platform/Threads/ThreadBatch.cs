@@ -1,7 +1,7 @@
 namespace ActorQuorum.Platform.Threads;
 
 /// <summary>
-/// Marks a thread that is handling many requests or answers in a row. What they all need next, such as a message, waits for the last one.
+/// Marks a thread that is handling many requests or answers in a row. Their common next step, such as a message, waits for the last one.
 /// Another thread would begin with the first few, and split the batch. Dispose the mark without an await in between.
 /// </summary>
 internal readonly ref struct ThreadBatch(bool isOutermost)
