@@ -1,6 +1,8 @@
 using System.Globalization;
+using System.Reflection;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Programs;
+using Akka.Util;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.AkkaHosting.Tests.Simulation;
@@ -36,8 +38,16 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
     [Fact]
     public void The_same_seed_gives_the_same_run() => Run(seed: 3).Cluster.TraceHash.ShouldBe(Run(seed: 3).Cluster.TraceHash);
 
+    /// <summary>The singleton stores its actor's path. That ends with a random number of Akka, whose length changes the run.</summary>
+    private static void SeedActorIds(ulong seed)
+    {
+        var generators = typeof(ThreadLocalRandom).GetField("_rng", BindingFlags.NonPublic | BindingFlags.Static)!.GetValue(null);
+        ((ThreadLocal<Random>)generators!).Value = new((int)seed);
+    }
+
     private static SimulationRun Run(ulong seed)
     {
+        SeedActorIds(seed);
         var run = new SimulationRun(new()
         {
             Seed = seed, Nodes = seed % 3 == 0 ? 5 : 3, OperationsPerSecond = 10, Snapshots = true, Compacts = true,
