@@ -64,7 +64,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader, TimeSpan timeout, Endpoint? first,
         CancellationToken cancellationToken)
     {
-        var request = new Request<T>(start, isWrite, needsLeader, Stopwatch.GetTimestamp(), timeout, cancellationToken);
+        var request = new Request<T>(start, isWrite, needsLeader, Deadline.After(timeout), cancellationToken);
         var recentlyUsed = first ?? Responsive;
         if (recentlyUsed is null) return await TryInOrderAsync(request, tried: null, failed: null).ConfigureAwait(false);
         try
@@ -97,7 +97,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                 if (isLastPass)
                 {
                     if (refusal is not null || TriesOnce) break;
-                    rounds ??= new(request.StartedAt, request.Timeout);
+                    rounds ??= new(request.Deadline.StartedAt, request.Deadline.Timeout);
                     var all = LastFailure = CallFailedException.Combine(failures);
                     if (!await rounds.WaitAsync(all, cancellationToken).ConfigureAwait(false)) break;
                     (next, late, useLongTimeout, isLastPass) = (new(InOrder()), null, false, false);
@@ -116,7 +116,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             }
 
             if (!isLastPass
-                && await ProbeAsync(endpoint, request.Remaining, useLongTimeout, cancellationToken).ConfigureAwait(false)
+                && await ProbeAsync(endpoint, request.Deadline.Remaining, useLongTimeout, cancellationToken).ConfigureAwait(false)
                     is (var result, var failure)
                 && result != ProbeResult.Ready)
             {
@@ -148,7 +148,8 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         {
             try
             {
-                var answer = await endpoint.CallAsync(request.Start, request.Remaining, request.CancellationToken).ConfigureAwait(false);
+                var answer = await endpoint.CallAsync(request.Start, request.Deadline.Remaining, request.CancellationToken)
+                    .ConfigureAwait(false);
                 OnAnswered(endpoint, request.NeedsLeader);
                 return answer;
             }
@@ -273,10 +274,6 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     }
 
     private readonly record struct Request<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> Start, bool IsWrite, bool NeedsLeader, long StartedAt, TimeSpan Timeout,
-        CancellationToken CancellationToken)
-    {
-        public TimeSpan Remaining =>
-            Timeout - Stopwatch.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
-    }
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> Start, bool IsWrite, bool NeedsLeader, Deadline Deadline,
+        CancellationToken CancellationToken);
 }

@@ -66,7 +66,7 @@ internal sealed class ShortWay(EndpointGroup endpoints)
             .ConfigureAwait(false);
     }
 
-    /// <summary>The first use of the result awaits <paramref name="begun"/>, unless that is null. All others are unary calls.</summary>
+    /// <summary>Returns a function that starts unary calls. Its first use awaits <paramref name="begun"/> instead, if set.</summary>
     private Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun, bool isPlain = true) =>
         (node, options) => isPlain
             ? _calls[node].Start(call, Interlocked.Exchange(ref begun, null), options)

@@ -38,7 +38,7 @@ internal sealed class SmallCalls(CallInvoker calls)
     /// <summary>Awaits the streamed attempt, if there is one. If there is none or the node declines it, uses the call's method.</summary>
     public AsyncUnaryCall<ByteString> Start(in RawCall call, OpenCall? begun, CallOptions options)
     {
-        // A write without a number goes to a server without streams.
+        // Only a server without write sessions gets a write without a number, and such a server has no streams either.
         var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is not null);
         if (begun is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
         return new(

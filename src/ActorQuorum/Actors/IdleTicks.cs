@@ -6,12 +6,12 @@ using Akka.Actor;
 namespace ActorQuorum.Actors;
 
 /// <summary>
-/// Passes the timer's events to the ClockActor, and lets an idle node sleep through those before the core's next deadline. New work does
-/// not end the sleep, so that is short. Only the timer's thread uses this class.
+/// Passes the timer's events to the ClockActor. An idle node skips the events before the core's next deadline. New work does not wake the
+/// timer, so the gap between two events stays short. Only the timer's thread uses this class.
 /// </summary>
 internal sealed class IdleTicks(ActorHost context, Replica node, PendingRequests pending) : ISkipsTicks
 {
-    /// <summary>The core takes a gap of half an election timeout for a pause of the process.</summary>
+    /// <summary>Stays well below half an election timeout, because the core treats such a gap as a pause of the process.</summary>
     private readonly TimeSpan _maxGap =
         TimeSpan.FromTicks(Math.Min(node.Options.Election.Timeout.Ticks / 4, 2 * node.Options.Election.Heartbeat.Ticks));
 

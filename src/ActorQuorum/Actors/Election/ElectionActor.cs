@@ -31,7 +31,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private bool _hasHadLeader;
     private long _lastSentToApply;
 
-    /// <summary>The time without the ticks that an idle node has left out, which are no pause.</summary>
+    /// <summary>The current time minus the skipped ticks, so that an idle node's sleep does not count as a pause.</summary>
     private TimeSpan TickedTime => _context.Now - _context.SkippedTime;
 
     protected override void Handle(object message)

@@ -30,7 +30,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         if (_isDisposed) return;
         _job = (write, flush, done);
 
-        // The woken thread can take this core. A leader's appends must leave before that, because they have the longer way.
+        // Wake the thread last, because it can preempt this one. A leader's appends take longer than its own write, so they go first.
         EventLoop.RunAfterWork(_wake);
     }
 
