@@ -3,6 +3,7 @@ using System.CommandLine.Invocation;
 using System.CommandLine.Parsing;
 using ActorQuorum.Cli.Commands.Clusters;
 using ActorQuorum.Cli.Commands.Data;
+using ActorQuorum.Cli.Commands.Journals;
 using ActorQuorum.Cli.Commands.Nodes;
 using ActorQuorum.Cli.Commands.Tools;
 using ActorQuorum.Cli.Commands.Users;

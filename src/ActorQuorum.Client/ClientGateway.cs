@@ -92,13 +92,15 @@ internal sealed class ClientGateway : IStoreGateway
     {
         var (kind, request) = Open(command);
         var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
-        var isJournal = kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents;
+        var isJournal = Command.IsForJournal(kind);
         var method = kind switch
         {
             CommandKind.Process => EtcdMethods.Process,
             CommandKind.Append => EtcdMethods.Append,
             CommandKind.DeleteEvents => EtcdMethods.DeleteEvents,
             CommandKind.TrimEvents => EtcdMethods.TrimEvents,
+            CommandKind.MapJournal => EtcdMethods.MapJournal,
+            CommandKind.PurgeJournal => EtcdMethods.PurgeJournal,
             CommandKind.Put => s_put,
             CommandKind.DeleteRange => s_deleteRange,
             CommandKind.Txn => s_txn,

@@ -87,6 +87,12 @@ internal enum CommandKind : byte
     /// <summary>A command that a node forms: puts of its callers, each with its own revision.</summary>
     PutBatch = 27,
 
+    /// <summary>A command: this cluster's share of a journal that has several clusters.</summary>
+    MapJournal = 28,
+
+    /// <summary>A command: removes the deleted keys of all journals from the members' files.</summary>
+    PurgeJournal = 29,
+
     /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
     HashKV = 30,
 }
@@ -130,6 +136,9 @@ internal static class Command
     /// <summary>Whether a query can only be answered by the leader, because no other node knows the remaining time of a lease.</summary>
     public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
+
+    public static bool IsForJournal(CommandKind kind) => kind
+        is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents or CommandKind.MapJournal or CommandKind.PurgeJournal;
 
     public static bool IsTxn(ReadOnlyMemory<byte> command) =>
         command.Length >= PrefixBytes && (CommandKind)command.Span[1] == CommandKind.Txn;

@@ -27,6 +27,9 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>The most recently observed Raft term, or 0 if it is unknown.</summary>
     long Term => 0;
 
+    /// <summary>The id of the Raft cluster, for a gateway whose answers have no header.</summary>
+    ulong ClusterId => 0;
+
     /// <summary>Why no node accepts requests at the moment, or null. It explains a request that its caller has given up.</summary>
     QuorumException? Outage => null;
 
@@ -46,6 +49,8 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     private static readonly TimeSpan s_leaderCheckPeriod = TimeSpan.FromSeconds(1);
 
     public long Term => node.Status.Term;
+
+    public ulong ClusterId => node.Status.ClusterId;
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         node.ProposeAsync(command, cancellationToken);

@@ -35,6 +35,8 @@ public sealed class QuorumStore
     /// <inheritdoc cref="IStoreGateway.Term"/>
     internal long Term => _gateway.Term;
 
+    internal IStoreGateway Gateway => _gateway;
+
     /// <summary>Returns a store for one write that takes effect only once, even if the program restarts and repeats it.</summary>
     /// <remarks>
     /// For at least an hour after the write has succeeded, repeating it with the same key changes nothing, and returns the first result.

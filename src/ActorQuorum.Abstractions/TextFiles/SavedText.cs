@@ -33,6 +33,9 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
     private bool _hasEnded;
     private bool _isLastLineOpen;
 
+    /// <summary>Whether the largest size applies to each line, and the input can have any size.</summary>
+    public bool LimitsLines { get; init; }
+
     /// <summary>Returns the whole text with LF line ends. It can contain <see cref="Invalid"/>.</summary>
     /// <exception cref="IOException">The input cannot be read, or is too large.</exception>
     public static string ReadAll(Stream stream, int maxBytes)
@@ -53,6 +56,7 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
             return "";
         }
 
+        if (LimitsLines) _totalBytes = 0;
         var line = new StringBuilder();
         while (Fill())
         {
@@ -105,7 +109,12 @@ internal sealed class SavedText(Stream stream, int maxBytes) : TextReader
                 more = stream.Read(_bytes.AsSpan(length));
             _totalBytes += length;
             if (_totalBytes > maxBytes)
-                throw new IOException($"it is larger than {maxBytes} bytes, which is the limit; check that it is the right file.");
+            {
+                throw new IOException(
+                    $"{(LimitsLines ? "a line" : "it")} is larger than {maxBytes} bytes, which is the limit; "
+                    + "check that it is the right file.");
+            }
+
             _decoder ??= Encoding.GetEncoding(
                 DetectCodePage(_bytes.AsSpan(0, length)), EncoderFallback.ExceptionFallback,
                 new DecoderReplacementFallback(Invalid.ToString())).GetDecoder();

@@ -36,6 +36,17 @@ public static class QuorumPersistenceExtensions
         return builder.WithQuorumPersistence(options);
     }
 
+    /// <summary>Names the further clusters of the journals, or says how to connect to them.</summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="clusters">The clusters. A later call replaces them.</param>
+    /// <returns>The same builder.</returns>
+    public static AkkaConfigurationBuilder WithJournalClusters(this AkkaConfigurationBuilder builder, JournalClusters clusters)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(clusters);
+        return builder.AddSetup(clusters);
+    }
+
     private sealed class SnapshotStoreOptions(QuorumPersistenceOptions options) : SnapshotOptions(options.IsDefault)
     {
         public override string Identifier { get; set; } = options.Identifier;

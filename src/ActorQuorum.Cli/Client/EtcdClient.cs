@@ -105,6 +105,9 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     /// <summary>Opens an additional endpoint with the same credentials.</summary>
     public Endpoint Open(string address) => new(address, login, tls, TlsFiles.Names);
 
+    /// <summary>Opens another cluster with the same credentials.</summary>
+    public EtcdClient ForOtherCluster(IReadOnlyList<string> endpoints) => new(endpoints, timeout, login?.Copy(), tls);
+
     public void Dispose() => _group.Dispose();
 
     /// <summary>Tries the endpoints in order until one responds. A write is retried in a write session.</summary>

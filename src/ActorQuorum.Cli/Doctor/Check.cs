@@ -7,6 +7,11 @@ internal sealed class Check(string name)
 {
     public string Name => name;
 
+    /// <summary>The name of another cluster of a journal, or null for the cluster that was asked.</summary>
+    public string? Cluster { get; set; }
+
+    public string Title => Cluster is null ? name : $"{Cluster}/{name}";
+
     /// <summary>The measurements. Empty if nothing could be checked.</summary>
     public List<string> Facts { get; } = [];
 

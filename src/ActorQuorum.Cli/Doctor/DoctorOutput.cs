@@ -17,17 +17,17 @@ internal static class DoctorOutput
         {
             var table = Tables.Create("result", "check", "details");
             table.Columns[^1].NoWrap = false;
-            foreach (var check in checks) table.AddRow(check.Result, check.Name, Markup.Escape(GetDetails(check)));
+            foreach (var check in checks) table.AddRow(check.Result, check.Title, Markup.Escape(GetDetails(check)));
             Tables.Print(table);
         }
         else
         {
-            foreach (var check in checks) Console.WriteLine($"{check.Result,-8} {check.Name,-15} {GetDetails(check)}");
+            foreach (var check in checks) Console.WriteLine($"{check.Result,-8} {check.Title,-15} {GetDetails(check)}");
         }
 
         foreach (var check in checks)
             foreach (var finding in check.Findings)
-                Console.WriteLine($"\n{check.Name}: {finding.Problem}\n  {finding.Advice}");
+                Console.WriteLine($"\n{check.Title}: {finding.Problem}\n  {finding.Advice}");
     }
 
     private static string GetDetails(Check check)
@@ -40,6 +40,7 @@ internal static class DoctorOutput
     private static void PrintJson(IReadOnlyList<Check> checks) => JsonOutput.Print(json => json.WriteObjects(checks, check =>
     {
         json.WriteString("check", check.Name);
+        if (check.Cluster is { } cluster) json.WriteString("cluster", cluster);
         json.WriteString("result", check.Result);
         json.WriteStrings("facts", check.Facts);
         json.WriteStrings("not_checked", check.Unchecked);

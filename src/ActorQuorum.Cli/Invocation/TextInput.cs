@@ -31,6 +31,13 @@ internal sealed class TextInput : IDisposable
         return new(name, Console.IsInputRedirected ? new SavedText(Console.OpenStandardInput(), maxBytes) : Console.In, isFile: false);
     }
 
+    /// <summary>Opens a file of any size, whose lines have a largest size.</summary>
+    public static TextInput OpenLines(string what, string path, int maxLineBytes)
+    {
+        var name = $"{what} from {path}";
+        return new(name, new SavedText(Translate(name, () => File.OpenRead(path)), maxLineBytes) { LimitsLines = true }, isFile: true);
+    }
+
     /// <summary>Returns the next line, or null at the end.</summary>
     /// <exception cref="CommandFailedException">The input cannot be read, is too large, or is not valid in its encoding.</exception>
     public string? ReadLine()

@@ -10,7 +10,7 @@ namespace ActorQuorum.Cli.Offline;
 internal sealed class OfflineNode
 {
     private readonly ConfigurationOptions _configuration = new();
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask for confirmation." };
+    private readonly Confirmation _confirmation = new();
 
     public static ulong NewClusterId() => QuorumNode.NewId();
 
@@ -25,7 +25,7 @@ internal sealed class OfflineNode
     public void AddTo(Command command)
     {
         _configuration.AddTo(command);
-        command.Add(_yes);
+        command.Add(_confirmation.Option);
     }
 
     public NodeOptions LoadOptions(ParseResult parsed)
@@ -68,15 +68,6 @@ internal sealed class OfflineNode
         }
     }
 
-    /// <exception cref="CommandFailedException">The user did not confirm, or there is no terminal to ask.</exception>
-    public void Confirm(ParseResult parsed, string warning)
-    {
-        if (parsed.GetValue(_yes)) return;
-        Console.WriteLine(warning);
-        if (Console.IsInputRedirected)
-            throw new CommandFailedException(ExitCode.Usage, "cannot ask for confirmation: use --yes. Nothing was changed.");
-        Console.Write("Continue? [y/N] ");
-        if (Console.ReadLine()?.Trim() is not ("y" or "Y" or "yes"))
-            throw new CommandFailedException(ExitCode.Failed, "not confirmed. Nothing was changed.");
-    }
+    /// <inheritdoc cref="Confirmation.Require"/>
+    public void Confirm(ParseResult parsed, string warning) => _confirmation.Require(parsed, warning);
 }

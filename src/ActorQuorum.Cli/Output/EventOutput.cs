@@ -21,14 +21,8 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     /// <summary>Returns a name that cannot break a line, or control a terminal.</summary>
     public static string Name(string text) => PairTable.Text(ByteString.CopyFromUtf8(text), int.MaxValue);
 
-    public void Write(FoundEvent found)
-    {
-        output.Write(format == OutputFormat.Json ? ToJson(found) : System.Text.Encoding.UTF8.GetBytes(ToText(found)));
-        output.WriteByte((byte)'\n');
-    }
-
     /// <summary>Returns a payload without white space, or null if it is not JSON of up to 64 levels.</summary>
-    private static byte[]? Compact(byte[] payload)
+    public static byte[]? Compact(byte[] payload)
     {
         if (!Utf8.IsValid(payload)) return null;
         try
@@ -40,6 +34,12 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         {
             return null;
         }
+    }
+
+    public void Write(FoundEvent found)
+    {
+        output.Write(format == OutputFormat.Json ? ToJson(found) : System.Text.Encoding.UTF8.GetBytes(ToText(found)));
+        output.WriteByte((byte)'\n');
     }
 
     private static byte[] Render(Action<Utf8JsonWriter> write)
@@ -55,8 +55,8 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
     private string ToText(FoundEvent found)
     {
-        var (offset, id, stored) = found;
-        var place = FormattableString.Invariant($"{(hasOffsets ? $"{offset}  " : "")}{Name(id)} #{stored.SequenceNr}");
+        var (_, id, stored) = found;
+        var place = FormattableString.Invariant($"{(hasOffsets ? $"{found.OffsetText}  " : "")}{Name(id)} #{stored.SequenceNr}");
         if (stored.Damage is { } damage) return $"{place}  {damage.Message}";
         var bytes = UnsafeByteOperations.UnsafeWrap(Compact(stored.Payload.Bytes) ?? stored.Payload.Bytes);
         string[] parts =
@@ -69,10 +69,10 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
     private byte[] ToJson(FoundEvent found) => Render(json => json.WriteObject(() =>
     {
-        var (offset, id, stored) = found;
+        var (_, id, stored) = found;
 
         // JavaScript and jq would round the number.
-        if (hasOffsets) json.WriteString("offset", offset.ToString(CultureInfo.InvariantCulture));
+        if (hasOffsets) json.WriteString("offset", found.OffsetText);
         json.WriteString("persistence_id", id);
         json.WriteNumber("sequence_nr", stored.SequenceNr);
         if (stored.Damage is { } damage)

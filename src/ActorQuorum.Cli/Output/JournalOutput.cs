@@ -4,7 +4,7 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>Prints the persistence ids and the sizes of a journal.</summary>
+/// <summary>Prints the persistence ids, the sizes and the clusters of a journal.</summary>
 internal static class JournalOutput
 {
     public static void Print(IdSummary id, OutputFormat format)
@@ -46,5 +46,78 @@ internal static class JournalOutput
             sizes.ForEach(row => table.AddRow(row.Name, Show.Count(row.Count), Show.Size(row.Bytes)));
             Tables.Print(table);
         }
+    }
+
+    public static void Print(List<JournalClusterStatus> clusters, OutputFormat format)
+    {
+        if (format == OutputFormat.Json)
+        {
+            JsonOutput.Print(json => json.WriteObjects(clusters, cluster =>
+            {
+                json.WriteString("name", cluster.Name);
+                json.WriteStrings("endpoints", cluster.Endpoints);
+                json.WriteNumber("slices", cluster.Slices);
+                json.WriteNumber("former_slices", cluster.FormerSlices);
+                json.WriteNumber("planned_slices", cluster.PlannedSlices);
+                json.WriteString("problem", cluster.Problem?.Message);
+            }));
+            return;
+        }
+
+        var rows = clusters.ConvertAll(string[] (cluster) =>
+        [
+            cluster.Name, $"{cluster.Slices}", $"{cluster.FormerSlices}",
+            cluster.Problem is not null ? "failed" : cluster.PlannedSlices > 0 ? "being added" : "ok",
+            EventOutput.Name(string.Join(',', cluster.Endpoints)),
+        ]);
+        if (format == OutputFormat.Simple)
+        {
+            rows.ForEach(row => Console.WriteLine(string.Join(", ", row).TrimEnd(',', ' ')));
+            return;
+        }
+
+        var table = Tables.Create("cluster", "slices", "former slices", "state", "endpoints");
+        rows.ForEach(row => table.AddRow(Array.ConvertAll(row, Markup.Escape)));
+        Tables.Print(table);
+    }
+
+    /// <summary>Prints the cluster that takes an id's writes, and the earlier ones.</summary>
+    public static void PrintChain(string persistenceId, List<string> chain, OutputFormat format)
+    {
+        var slice = SliceRange.GetSlice(persistenceId);
+        if (format != OutputFormat.Json)
+        {
+            var earlier = chain.Count > 1 ? $", and before that on {string.Join(", ", chain.Skip(1))}" : "";
+            Console.WriteLine($"{EventOutput.Name(persistenceId)} is in slice {slice}, on {chain[0]}{earlier}");
+            return;
+        }
+
+        JsonOutput.Print(json => json.WriteObject(() =>
+        {
+            json.WriteString("persistence_id", persistenceId);
+            json.WriteNumber("slice", slice);
+            json.WriteStrings("clusters", chain);
+        }));
+    }
+
+    public static void Print(string persistenceId, ErasedId erased, OutputFormat format)
+    {
+        if (format != OutputFormat.Json)
+        {
+            Console.WriteLine($"Erased '{EventOutput.Name(persistenceId)}'. Events: {erased.Events}. Snapshots: {erased.Snapshots}.");
+            if (erased.HasLeftFiles) Console.WriteLine("The bytes have left the files of every member.");
+            Console.WriteLine(erased.Remains);
+            return;
+        }
+
+        JsonOutput.Print(json => json.WriteObject(() =>
+        {
+            json.WriteNumber("events", erased.Events);
+            json.WriteNumber("snapshots", erased.Snapshots);
+            json.WriteStrings("clusters", erased.Clusters);
+            json.WriteString("erased_at", erased.ErasedAt.UtcDateTime);
+            json.WriteBoolean("has_left_files", erased.HasLeftFiles);
+            json.WriteString("remains", erased.Remains);
+        }));
     }
 }

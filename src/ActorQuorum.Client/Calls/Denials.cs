@@ -33,7 +33,7 @@ internal static class Denials
         CommandKind.DeleteRange => Describe(DeleteRangeRequest.Parser.ParseFrom(request)),
         CommandKind.Txn => Describe(TxnRequest.Parser.ParseFrom(request)),
         CommandKind.Process => "call a processor, which only root may do",
-        CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents => "read and write the journal under 'akka-persistence/'",
+        _ when Command.IsForJournal(kind) => "read and write the journal under 'akka-persistence/'",
         _ => "use a lease that has keys outside the user's permissions",
     };
 

@@ -55,6 +55,10 @@ internal static class EtcdMethods
 
     public static Method<ByteString, ByteString> TrimEvents => field ??= CreateForJournal(nameof(TrimEvents));
 
+    public static Method<ByteString, ByteString> MapJournal => field ??= CreateForJournal(nameof(MapJournal));
+
+    public static Method<ByteString, ByteString> PurgeJournal => field ??= CreateForJournal(nameof(PurgeJournal));
+
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
         new(MethodType.Unary, Package + service, name, s_encoded, s_encoded);

@@ -31,6 +31,9 @@ internal sealed class Login(string name, string password, TimeProvider time)
     private IssuedToken? Valid => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
 
     /// <summary>Whether an error means that the request had no effect, and that the client must log in again.</summary>
+    /// <summary>Returns the same user without a token, for another cluster.</summary>
+    public Login Copy() => new(name, password, time);
+
     public static bool IsRejection(string error) =>
         error is EtcdErrors.BadToken or EtcdErrors.OldCredentials or EtcdErrors.NoUser;
 

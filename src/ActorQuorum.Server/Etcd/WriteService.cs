@@ -34,6 +34,12 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
     public override Task<JournalResponse> TrimEvents(JournalRequest request, ServerCallContext context) =>
         WriteAsync(CommandKind.TrimEvents, request, context);
 
+    public override Task<JournalResponse> MapJournal(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.MapJournal, request, context);
+
+    public override Task<JournalResponse> PurgeJournal(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.PurgeJournal, request, context);
+
     private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
     {
         if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Refusal.MalformedMessage.ToException();

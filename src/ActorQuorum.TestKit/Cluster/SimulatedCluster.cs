@@ -43,11 +43,11 @@ public sealed partial class SimulatedCluster
     /// <summary>Starts a cluster whose nodes, including those added later, first run <paramref name="release"/>.</summary>
     internal SimulatedCluster(
         CommandSet release, int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null,
-        Action<QuorumBuilder>? build = null)
+        Action<QuorumBuilder>? build = null, Simulation? simulation = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nodes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, 15);
-        _simulation = new(seed);
+        _simulation = simulation ?? new(seed);
         _invariants = new(_simulation, _nodes);
         Network = new(_simulation, _invariants.Coverage)
         {

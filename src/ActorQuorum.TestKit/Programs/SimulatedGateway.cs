@@ -14,17 +14,21 @@ namespace ActorQuorum.TestKit.Programs;
 /// <param name="programs">The programs of the run.</param>
 /// <param name="clock">The clock of the program's process.</param>
 /// <param name="embeddedNode">The node in the program's process, or null. The program then uses no other node.</param>
-internal sealed class SimulatedGateway(ProgramSet programs, DriftingClock clock, SimulatedNode? embeddedNode = null) : IStoreGateway
+/// <param name="cluster">The cluster, if it is not that of the programs.</param>
+internal sealed class SimulatedGateway(
+    ProgramSet programs, DriftingClock clock, SimulatedNode? embeddedNode = null, SimulatedCluster? cluster = null) : IStoreGateway
 {
     private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan s_connectionTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_watchReconnectInterval = TimeSpan.FromSeconds(2);
 
-    private readonly SimulatedCluster _cluster = programs.Cluster;
+    private readonly SimulatedCluster _cluster = cluster ?? programs.Cluster;
     private SimulatedNode? _node;
 
     public long Term { get; private set; }
+
+    public ulong ClusterId => (embeddedNode ?? _cluster.Nodes[0]).ClusterId;
 
     /// <summary>Until this time, requests and responses are lost, and watches are silent.</summary>
     public TimeSpan CutUntil { get; set; }

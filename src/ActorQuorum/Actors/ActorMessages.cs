@@ -92,8 +92,11 @@ internal sealed record ValuesMoved
     public static ValuesMoved Instance { get; } = new();
 }
 
-/// <summary>An applied entry cannot be read from the log, so a snapshot must replace it.</summary>
+/// <summary>An applied entry is unreadable or must leave the log, so a snapshot must replace it.</summary>
 internal sealed record SnapshotNeeded(long Index);
+
+/// <summary>What the journals have deleted before this revision must leave the files. The published state is compacted there.</summary>
+internal sealed record PurgeWanted(long Revision);
 
 /// <summary>The commands in the log that refuse an earlier entry, and that the state machine has not reached yet.</summary>
 internal sealed record GiveUpsChanged(ImmutableArray<LoggedGiveUp> Logged);

@@ -20,6 +20,9 @@ internal interface IDuty
 
     /// <summary>Called before a request goes to the core or to the leader. Returns null if it may.</summary>
     Hold? Admit(Request request) => null;
+
+    /// <summary>Called on the leader before a client's command goes to the log. Returns it with what only the leader knows.</summary>
+    ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command) => command;
 }
 
 /// <summary>An event that another actor sends to the duties.</summary>

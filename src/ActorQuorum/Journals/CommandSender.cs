@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
@@ -9,6 +10,10 @@ namespace ActorQuorum.Journals;
 /// <summary>Sends the commands of a journal, which a cluster of an earlier release lacks.</summary>
 internal static class CommandSender
 {
+    public static QuorumException LacksClusters(string cluster = "the cluster") => new(
+        QuorumError.UpgradeNeeded,
+        $"{cluster} is below feature level {FeatureLevel.JournalClusters}. Run version 0.10 or later on all its members");
+
     /// <summary>Returns the answer, or null if the cluster lacks the command. Nothing has changed then.</summary>
     public static async Task<ReadOnlyMemory<byte>?> TrySendAsync(
         this QuorumStore store, CommandKind kind, PackedWriter request, CancellationToken cancellationToken)

@@ -15,23 +15,20 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 
     private readonly StoreReader _reader = new(store);
 
-    /// <param name="id">The persistence id.</param>
+    /// <summary>Returns the last sequence number that a delete may remove. Events that are stored during the delete must stay.</summary>
     /// <param name="to">The last sequence number to delete.</param>
-    /// <param name="cancellationToken">Stops the delete.</param>
+    /// <param name="head">The head before the delete.</param>
     /// <param name="mayExceed">Gets a head that is below <paramref name="to"/>, and says whether the caller can know of that.</param>
-    public async Task DeleteAsync(KeyName id, long to, CancellationToken cancellationToken, Func<long, bool>? mayExceed = null)
-    {
-        var head = Head.Decode((await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext()).Entry);
-        if (to > head && mayExceed?.Invoke(head) == false)
-        {
-            throw new QuorumException(
-                QuorumError.Refused,
-                $"the journal ends at sequence number {head}, but this actor deletes up to {to}. The cluster may have been restored, "
-                + "and may lack the snapshot that replaces these events. Restart this actor so that it recovers");
-        }
+    public static long Limit(long to, long head, Func<long, bool>? mayExceed) => to > head && mayExceed?.Invoke(head) == false
+        ? throw new QuorumException(
+            QuorumError.Refused,
+            $"the journal ends at sequence number {head}, but this actor deletes up to {to}. The cluster may have been restored, "
+            + "and may lack the snapshot that replaces these events. Restart this actor so that it recovers")
+        : Math.Min(to, head);
 
-        // Events that are stored during the delete must stay.
-        to = Math.Min(to, head);
+    /// <summary>Deletes the events up to a sequence number that this cluster has.</summary>
+    public async Task DeleteAsync(KeyName id, long to, CancellationToken cancellationToken)
+    {
         if (to <= 0) return;
         var deletes = new DeleteBatch(keys, id, []);
         await foreach (var page in _reader.ReadPagesAsync(keys.Records(id, 0), FirstPageRecords, cancellationToken).AnyContext())
@@ -63,7 +60,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
         record with { Events = [.. record.Events.Where(next => next.SequenceNr > sequenceNr)] };
 
     /// <summary>A record can have thousands of tags, and a full store accepts only small commands.</summary>
-    private async Task FlushAsync(DeleteBatch deletes, CancellationToken cancellationToken)
+    public async Task FlushAsync(DeleteBatch deletes, CancellationToken cancellationToken)
     {
         foreach (var entries in deletes.Entries.Chunk(EntriesPerDelete))
             await SendAsync(deletes with { Entries = [.. entries] }, cancellationToken).AnyContext();

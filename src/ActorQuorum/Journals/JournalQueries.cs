@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
@@ -6,9 +8,15 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-internal readonly record struct FoundEvent(long Offset, string PersistenceId, StoredEvent Event);
+internal readonly record struct FoundEvent(long Offset, string PersistenceId, StoredEvent Event)
+{
+    /// <summary>Where a query resumes after this event. Null if <see cref="Offset"/> says that.</summary>
+    public JournalPosition? Position { get; init; }
 
-/// <summary>Runs queries as sequences of pages. A current query ends with what was stored when it began.</summary>
+    public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);
+}
+
+/// <summary>Runs queries on one cluster as sequences of pages. A current query ends with what was stored when it began.</summary>
 /// <remarks>Live queries read the newest keys, and use watches to know when. Compaction therefore cannot make them miss anything.</remarks>
 internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bool isLive)
 {
@@ -21,6 +29,15 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     private static readonly TimeSpan s_maxScanPause = TimeSpan.FromMinutes(1);
 
     private readonly StoreReader _reader = new(store, waitsForQuorum: isLive);
+
+    /// <summary>The slices whose ids and index entries are returned.</summary>
+    public SliceRange Slices { get; init; } = SliceRange.All;
+
+    /// <summary>Gets each answer that has the journal's offsets and this cluster's share. It throws if the query must not go on.</summary>
+    public Func<RangeResponse, CancellationToken, Task>? CheckShare { get; init; }
+
+    /// <summary>Whether an index query returns an empty page whenever it has returned all that was stored.</summary>
+    public bool ReportsCatchingUp { get; init; }
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -75,22 +92,23 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 }
             }
 
+            if (ReportsCatchingUp) yield return [];
             if (!isLive) yield break;
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
         }
     }
 
-    /// <summary>Like <see cref="ByTagAsync"/>, but begins with the last events. Their offsets are held in memory.</summary>
-    public async IAsyncEnumerable<IEnumerable<FoundEvent>> FromEndAsync(
-        string? tag, int count, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    /// <summary>Returns the offset after which only this many events follow. Their offsets are held in memory.</summary>
+    public async Task<long> FindFromEndAsync(string? tag, int count, CancellationToken cancellationToken)
     {
         // One more entry also has the event before the wanted ones, unless a delete has left entries without events.
         long? offset = null;
         for (var entries = count + 1L; offset is null; entries *= 2)
             offset = await FindFromEndAsync(tag, count + 1L, entries, cancellationToken).AnyContext();
-        await foreach (var page in ByTagAsync(tag, offset.Value, cancellationToken).AnyContext()) yield return page;
+        return offset.Value;
     }
 
+    /// <summary>Returns the ids that have begun in this cluster.</summary>
     public async IAsyncEnumerable<IEnumerable<string>> PersistenceIdsAsync(
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -99,11 +117,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         while (true)
         {
             var startedAt = Scheduler.Time.GetTimestamp();
-            var (_, revision) = await _reader.GetAsync(keys.LastWrite, cancellationToken).AnyContext();
+            var (_, revision) = await ReadEndAsync(cancellationToken).AnyContext();
             await foreach (var page in _reader.ReadPagesAsync(range, FirstPageIds, cancellationToken).AnyContext())
             {
-                yield return page.Where(entry => entry.CreateRevision > returnedRevision && entry.CreateRevision <= revision)
-                    .Select(entry => new PackedReader(entry).Text()).ToList();
+                yield return ToIds(page.Where(entry => entry.CreateRevision > returnedRevision && entry.CreateRevision <= revision));
             }
 
             if (!isLive) yield break;
@@ -112,8 +129,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             await foreach (var changes in _reader.WatchAsync(range, revision, cancellationToken).AnyContext())
             {
                 returnedRevision = changes.Revision;
-                yield return changes.Changes.Where(change => !change.IsDelete)
-                    .Select(change => new PackedReader(change.Entry!.ToMessage()).Text());
+                yield return ToIds(changes.Changes.Where(change => !change.IsDelete).Select(change => change.Entry!.ToMessage()));
             }
 
             // If a scan outlasts the journal's history, the watch fails at once, and will do so after the next scan too.
@@ -128,6 +144,12 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
     private static bool HasTag(FoundEvent found, string? tag) =>
         tag is null || found.Event.Tags.Contains(tag) || found.Event.Damage is not null;
+
+    private List<string> ToIds(IEnumerable<KeyValue> listed) =>
+    [
+        .. listed.Where(entry => Head.DecodeEarlier(entry) == 0 && Slices.Contains(new KeyName(entry.Key.Memory[keys.Ids.Length..])))
+            .Select(entry => new PackedReader(entry).Text()),
+    ];
 
     private ByteString GetIndex(string? tag) => tag is null ? keys.AllIndex : keys.TagIndex(tag);
 
@@ -160,10 +182,18 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return epoch == 0 && last.Count < window ? 0 : null;
     }
 
+    /// <summary>Reads the eras, the last write and the share at one revision.</summary>
+    private async Task<(RangeResponse Found, long Revision)> ReadEndAsync(CancellationToken cancellationToken)
+    {
+        var request = StoreReader.Request(new(keys.Eras.Memory, keys.Map.Memory), 0);
+        var (found, revision) = await _reader.RangeAsync(request, cancellationToken).AnyContext();
+        if (CheckShare is { } check) await check(found, cancellationToken).AnyContext();
+        return (found, revision);
+    }
+
     private async Task<(IssuedOffsets Issued, long Revision)> ReadOffsetsAsync(CancellationToken cancellationToken)
     {
-        var both = StoreReader.Request(new(keys.Eras.Memory, PersistenceKeys.After(keys.LastWrite).Memory), 0);
-        var (found, revision) = await _reader.RangeAsync(both, cancellationToken).AnyContext();
+        var (found, revision) = await ReadEndAsync(cancellationToken).AnyContext();
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
         var last = found.Kvs.FirstOrDefault(entry => entry.Key == keys.LastWrite) ?? new();
         var epoch = last.Value == PackedWriter.Empty
@@ -183,9 +213,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         throw new UnknownOffsetException($"The journal '{keys.Prefix}' has not issued the offset {offset}. {advice}", offset, end);
     }
 
-    /// <summary>Returns no events if the record was deleted after the index was read.</summary>
+    /// <summary>Returns no events if the record belongs to other slices, or was deleted after the index was read.</summary>
     private async Task<IEnumerable<FoundEvent>> ReadAsync(IndexEntry entry, CancellationToken cancellationToken)
     {
+        if (!Slices.Contains(entry.Id)) return [];
         var (stored, _) = await _reader.GetAsync(keys.Record(entry.Id, entry.LastSequenceNr), cancellationToken).AnyContext();
         if (stored is null) return [];
         if (EventRecord.TryDecode(stored, out var damage) is not { } record)

@@ -15,6 +15,9 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private long _strictRefusedAt;
     private long _appendRefusedAt;
 
+    /// <inheritdoc cref="AppendBatch.ShareId"/>
+    public long? ShareId { get; init; }
+
     /// <summary>Completes the task of each write. Returns the error if a whole request failed.</summary>
     public async Task<Exception?> CommitAsync(List<RecordWrite> writes)
     {
@@ -24,8 +27,10 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
             List<Task> conflicts = [];
             for (var i = 0; i < writes.Count; i++)
             {
-                if (refused.Span[i] == 0) writes[i].TrySetResult();
-                else conflicts.Add(FailAsync(writes[i]));
+                var result = (AppendResult)refused.Span[i];
+                if (result == AppendResult.Stored) writes[i].TrySetResult();
+                else if (result == AppendResult.Conflict) conflicts.Add(FailAsync(writes[i]));
+                else writes[i].TrySetException(new StaleRouteException(result));
             }
 
             await Task.WhenAll(conflicts).AnyContext();
@@ -58,6 +63,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     /// <summary>Returns null if the cluster cannot append. At feature level 8, it appends without the check for a hole.</summary>
     private async Task<ReadOnlyMemory<byte>?> TryAppendAsync(List<RecordWrite> writes)
     {
+        if (ShareId is not null) return await SendAsync(writes, isStrict: true).AnyContext() ?? throw CommandSender.LacksClusters();
         if (!IsRecent(ref _strictRefusedAt))
         {
             if (await SendAsync(writes, isStrict: true).AnyContext() is { } refused) return refused;
@@ -72,9 +78,14 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
 
     private Task<ReadOnlyMemory<byte>?> SendAsync(List<RecordWrite> writes, bool isStrict)
     {
-        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, isStrict);
+        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, isStrict, ShareId);
         var scratch = new PackedWriter(UsualRecordBytes);
-        foreach (var write in writes) write.AddTo(request, scratch);
+        foreach (var write in writes)
+        {
+            write.AddTo(request, scratch);
+            if (ShareId is not null) request.Number(write.Continues ? 1 : 0);
+        }
+
         return store.TrySendAsync(CommandKind.Append, request, CancellationToken.None);
     }
 

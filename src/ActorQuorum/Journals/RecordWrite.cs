@@ -32,6 +32,9 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     /// <summary>The head that has made the store refuse this write, or null.</summary>
     public long? ConflictingHead { get; private set; }
 
+    /// <inheritdoc cref="AppendRecord.Continues"/>
+    public bool Continues { get; set; }
+
     /// <summary>Whether the head is expected to be missing.</summary>
     private bool IsFirst => knownHighest == 0;
 
@@ -55,11 +58,16 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     }
 
     /// <summary>Returns a write that stores the same events as the first ones of their id.</summary>
-    public RecordWrite AsFirst()
+    public RecordWrite AsFirst() => Copy(highest: 0);
+
+    /// <summary>Returns a write for another attempt.</summary>
+    public RecordWrite Again() => Copy(knownHighest);
+
+    /// <summary>Ends this write as its last attempt has ended.</summary>
+    public void EndLike(RecordWrite attempt)
     {
-        var first = new RecordWrite(persistenceId, knownHighest: 0, cancellationToken);
-        first.Add([.. _events], SizeBytes);
-        return first;
+        ConflictingHead = attempt.ConflictingHead;
+        TrySetFromTask(attempt.Task);
     }
 
     public void AddTo(PackedWriter append, PackedWriter scratch) => AppendBatch.Write(
@@ -78,5 +86,12 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         if (IsFirst) puts.Add(Txn.Put(keys.Id(Id), new PackedWriter().Text(persistenceId).ToValue()));
         if (_tags is null) return;
         foreach (var tag in _tags) puts.Add(Txn.Put(keys.IndexKey(tag, epoch.Number, Id, last), indexValue));
+    }
+
+    private RecordWrite Copy(long highest)
+    {
+        var copy = new RecordWrite(persistenceId, highest, cancellationToken);
+        copy.Add([.. _events], SizeBytes);
+        return copy;
     }
 }

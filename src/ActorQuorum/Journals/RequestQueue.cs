@@ -114,6 +114,8 @@ internal sealed class RequestQueue
 
     private sealed class Gateway(RequestQueue queue, IStoreGateway inner, bool isUrgent) : IStoreGateway
     {
+        public ulong ClusterId => inner.ClusterId;
+
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
             queue.SendAsync(isUrgent, command.Length, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);
 

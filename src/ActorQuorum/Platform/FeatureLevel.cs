@@ -47,6 +47,9 @@ internal static class FeatureLevel
     /// <summary>The first level at which one entry can hold several puts.</summary>
     public const int PutBatches = 9;
 
+    /// <summary>The first level at which a journal can have several clusters, and an id can be erased from the files.</summary>
+    public const int JournalClusters = 9;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 9;
 

@@ -39,6 +39,8 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.TrimEvents] = FeatureLevel.TrimmedRecords,
         [CommandKind.CompactPast] = FeatureLevel.BoundedSteps,
         [CommandKind.PutBatch] = FeatureLevel.PutBatches,
+        [CommandKind.MapJournal] = FeatureLevel.JournalClusters,
+        [CommandKind.PurgeJournal] = FeatureLevel.JournalClusters,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -46,7 +47,7 @@ internal sealed partial class KeyValueStore
                 CommandKind.DeleteRange => DeleteRange(request),
                 CommandKind.Txn => Txn(request),
                 CommandKind.Process => Process(index, request),
-                _ => Complete(JournalCommands.Apply(_index, kind, request, _revision + 1)),
+                _ => Complete(JournalCommands.Apply(_index, kind, request, _revision + 1, _level)),
             };
         }
         catch (ValueUnavailableException failure)
@@ -119,15 +120,20 @@ internal sealed partial class KeyValueStore
     private CommandResult? Txn(ReadOnlyMemory<byte> request)
     {
         if (TxnFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
+        if (CheckShare(_index, request) is { } misrouted) return misrouted.At(_revision);
         return RequestCost.IsExpensiveWrite(fields, _index)
             ? Fork(CommandKind.Txn, request)
             : Complete(Prepared.Apply(_index, fields));
     }
 
-    private CommandResult? Fork(CommandKind kind, ReadOnlyMemory<byte> request) =>
-        Fork((prepared, fork) => JournalCommands.Is(kind)
-            ? JournalCommands.Apply(fork, kind, request, prepared.Revision + 1)
-            : prepared.Apply(fork, kind, request));
+    private Refusal? CheckShare(IKeyReader index, ReadOnlyMemory<byte> txn) =>
+        _level >= FeatureLevel.JournalClusters ? ShareGuard.CheckTxn(index, txn) : null;
+
+    private CommandResult? Fork(CommandKind kind, ReadOnlyMemory<byte> request) => Fork((prepared, fork) =>
+    {
+        if (Command.IsForJournal(kind)) return JournalCommands.Apply(fork, kind, request, prepared.Revision + 1, _level);
+        return kind == CommandKind.Txn && CheckShare(fork, request) is { } misrouted ? new(misrouted) : prepared.Apply(fork, kind, request);
+    });
 
     private CommandResult? Fork(Func<PreparedWrite, KeyIndex, WriteOutcome> write, Func<CommandResult?>? then = null)
     {

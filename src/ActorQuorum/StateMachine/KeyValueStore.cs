@@ -80,6 +80,9 @@ internal sealed partial class KeyValueStore
     /// <summary>The oldest revision that can be read, or -1 before the first compaction.</summary>
     public long Compacted => _compacted.Value;
 
+    /// <summary>The highest revision of a <see cref="JournalPurge"/>, and the entry of the last one. Snapshots do not have it.</summary>
+    public (long Revision, long Index) LastPurge { get; private set; }
+
     /// <summary>The state after the last applied command. It is immutable, and any thread can read it.</summary>
     public KeyValueView View => IsUnfinished ? _view! : _view ??= CreateView();
 
@@ -206,7 +209,7 @@ internal sealed partial class KeyValueStore
 
     private static bool IsWrite(CommandKind kind) =>
         kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process
-        || JournalCommands.Is(kind);
+        || Command.IsForJournal(kind);
 
     private CommandResult? Remember(CommandResult? result)
     {
@@ -252,6 +255,7 @@ internal sealed partial class KeyValueStore
         var written = _index.VersionsWritten;
         var result = kind switch
         {
+            CommandKind.PurgeJournal when JournalPurge.Read(request) is { Revision: > 0 } purge => Purge(index, purge),
             _ when IsWrite(kind) => Write(index, kind, request),
             CommandKind.Compact => Compact(request),
             CommandKind.CompactJournals => CompactJournals(request),
@@ -333,11 +337,24 @@ internal sealed partial class KeyValueStore
     private CommandResult CompactJournals(ReadOnlyMemory<byte> request)
     {
         if (CompactionFields.Read(request, out var fields) is { } refusal) return refusal.At(_revision);
-        var revision = Math.Clamp(fields.Revision, _index.Journals.Compacted, _revision);
+        CompactJournalsTo(fields.Revision);
+        return Answer(default);
+    }
+
+    private CommandResult Purge(long index, JournalPurge purge)
+    {
+        if (purge.Revision > _revision) return Refusal.FutureRevision.At(_revision);
+        if (purge.Revision > _index.Journals.Compacted) CompactJournalsTo(purge.Revision);
+        LastPurge = (Math.Max(LastPurge.Revision, purge.Revision), index);
+        return Answer(purge.Report.ToArray());
+    }
+
+    private void CompactJournalsTo(long wanted)
+    {
+        var revision = Math.Clamp(wanted, _index.Journals.Compacted, _revision);
         _compacted.RaiseJournals(revision);
         _index.CompactJournals(revision);
         CompactTo(_compacted.Value);
-        return Answer(default);
     }
 
     private CommandResult ForgetWrites(long index, ReadOnlyMemory<byte> request)

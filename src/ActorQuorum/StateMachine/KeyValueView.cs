@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -137,6 +138,7 @@ internal sealed class KeyValueView(
             return refusal.At(Revision);
         }
 
+        if (ShareGuard.CheckRead(Keys, fields) is { } misrouted) return misrouted.At(Revision);
         if (fields.Revision > Revision)
         {
             return Refusal.FutureRevision.At(Revision);

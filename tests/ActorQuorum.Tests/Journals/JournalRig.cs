@@ -51,10 +51,10 @@ internal sealed class JournalRig : IStoreGateway
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
-        if (!CanAppend && JournalCommands.Is((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
+        if (!CanAppend && Command.IsForJournal((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
         if (!KnowsStrictAppends && CommandSet.Current.GetLevel(command) > FeatureLevel.Appends)
             return Task.FromResult(Refusal.MalformedMessage.At(0));
-        return Task.FromResult(Disk.Apply(AppendBatch.Is(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
+        return Task.FromResult(Disk.Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
     }
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>

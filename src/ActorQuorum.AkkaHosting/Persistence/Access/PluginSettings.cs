@@ -31,6 +31,8 @@ internal sealed class PluginSettings(Config config, string section)
 
     public string WritePlugin => _config.GetString("write-plugin");
 
+    public TimeSpan CallTimeout => _config.GetTimeSpan("circuit-breaker.call-timeout");
+
     public TimeSpan AbandonedAfter => _config.GetTimeSpan("abandoned-after") is { TotalMilliseconds: >= 100, TotalDays: <= 1 } time
         ? time
         : throw Invalid("abandoned-after", "use a time from 100ms to 1d");

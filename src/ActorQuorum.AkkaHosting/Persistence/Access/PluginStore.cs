@@ -1,43 +1,55 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Journals;
+using ActorQuorum.Client;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using Akka.Actor;
-using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;
 
-/// <summary>Connects the plugins of an actor system to its quorum.</summary>
-internal static class PluginStore
+/// <summary>Connects the plugins of an actor system to its clusters. Those with the same key prefix share one map.</summary>
+internal sealed class PluginStore
 {
-    private static readonly ConditionalWeakTable<ActorSystem, RequestQueue> s_queues = [];
+    private static readonly ConditionalWeakTable<ActorSystem, PluginStore> s_stores = [];
 
-    /// <summary>Longer than an election, and shorter than the time after which Akka gives up without a cause.</summary>
-    private static readonly TimeSpan s_healthTimeout = TimeSpan.FromSeconds(2);
+    private readonly ActorSystem _system;
+    private readonly JournalClusters _setup;
+    private readonly Dictionary<string, JournalRouter> _routers = [];
 
-    /// <summary>Returns the store behind the system's <see cref="RequestQueue"/>.</summary>
-    public static QuorumStore Open(ActorSystem system, bool isUrgent) =>
-        s_queues.GetValue(system, static _ => new()).Open(QuorumSetup.GetStore(system), isUrgent);
-
-    /// <summary>Reads one of the plugin's keys, which needs a quorum and the permission. It does not wait in the queue.</summary>
-    public static async Task<PersistenceHealthCheckResult> CheckAsync(
-        ActorSystem system, PluginSettings settings, Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)
+    private PluginStore(ActorSystem system)
     {
-        var result = await breaker.ConfigureAwait(false);
-        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        timeout.CancelAfter(s_healthTimeout);
+        _system = system;
+        _setup = system.Settings.Setup.Get<JournalClusters>().GetOrElse(new());
+        var named = _setup.CopyStores();
+        if (!named.ContainsKey(JournalMap.FirstName)) named[JournalMap.FirstName] = QuorumSetup.GetStore(system);
+        Links = new(named, Connect);
+    }
+
+    public ClusterLinks Links { get; }
+
+    public static PluginStore Of(ActorSystem system) => s_stores.GetValue(system, static system => new(system));
+
+    public JournalRouter GetRouter(string keyPrefix)
+    {
+        lock (_routers)
+        {
+            if (!_routers.TryGetValue(keyPrefix, out var router)) router = _routers[keyPrefix] = new(Links, new(keyPrefix));
+            return router;
+        }
+    }
+
+    private QuorumStore Connect(JournalCluster cluster)
+    {
         try
         {
-            var key = new PersistenceKeys(settings.KeyPrefix).LastWrite;
-            await QuorumSetup.GetStore(system).GetAsync(key.Memory, Consistency.Linearizable, timeout.Token).ConfigureAwait(false);
-            return result;
+            var options = new QuorumClientOptions { Endpoints = [cluster.Endpoints] };
+            var client = new QuorumClient(_setup.ConfigureClient?.Invoke(cluster.Name, options) ?? options);
+            _ = _system.WhenTerminated.ContinueWith(_ => client.Dispose(), TaskScheduler.Default);
+            return client.Store;
         }
-        catch (Exception e) when (e is QuorumException or OperationCanceledException)
+        catch (Exception e) when (e is not QuorumException)
         {
-            var cause = e is QuorumException
-                ? e.Message
-                : $"no answer within {s_healthTimeout.TotalSeconds} s. Check that a majority of the nodes is running.";
-            return new(PersistenceHealthStatus.Unhealthy, $"Cannot read from the quorum: {cause}", e as QuorumException, result.Data);
+            throw new QuorumException(QuorumError.Refused, $"its client cannot be created: {e.Message}", e);
         }
     }
 }

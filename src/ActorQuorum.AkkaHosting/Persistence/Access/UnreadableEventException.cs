@@ -17,7 +17,7 @@ public sealed class UnreadableEventException : SerializationException
     /// <summary>The sequence number. For damage, that of the last of the events that are stored together.</summary>
     public long SequenceNr { get; }
 
-    /// <summary>The offset that the event would have had in the query. Null if a recovery cannot find it.</summary>
+    /// <summary>The offset that the event has in the query, within its cluster. Null if a recovery cannot find it.</summary>
     public long? Offset { get; }
 
     /// <summary>Programs catch damage as an <see cref="InvalidDataException"/>.</summary>

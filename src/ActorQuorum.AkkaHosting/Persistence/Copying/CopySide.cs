@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
 using Akka.Persistence;
@@ -31,7 +32,7 @@ internal sealed class CopySide
     private readonly IActorRef? _snapshots;
     private readonly string? _readJournal;
     private readonly CancellationToken _cancellation;
-    private readonly (RecordCommitter Committer, int MaxBytes, int PrefixBytes)? _quorum;
+    private readonly (SlicedWriter Writer, int MaxBytes, int PrefixBytes)? _quorum;
 
     public CopySide(ExtendedActorSystem system, PersistencePlugins plugins, CancellationToken cancellation)
     {
@@ -42,15 +43,15 @@ internal sealed class CopySide
         if (Type.GetType(config.GetString("class")) == typeof(QuorumJournal))
         {
             var own = new PluginSettings(config, PluginSettings.JournalSection);
-            var committer = new RecordCommitter(PluginStore.Open(system, isUrgent: false), new(own.KeyPrefix), own.Sharing);
-            _quorum = (committer, own.GetSize("max-write-size"), own.KeyPrefix.Length);
+            var router = PluginStore.Of(system).GetRouter(own.KeyPrefix);
+            _quorum = (new(router, new(router, isUrgent: false), own.Sharing), own.GetSize("max-write-size"), own.KeyPrefix.Length);
         }
 
         if (plugins.SnapshotStore is not { } store) return;
         (_snapshots, config) = (persistence.SnapshotStoreFor(store), system.Settings.Config.GetConfig(store));
         if (Type.GetType(config.GetString("class")) != typeof(Snapshots.QuorumSnapshotStore)) return;
-        var keys = new PersistenceKeys(new PluginSettings(config, PluginSettings.SnapshotSection).KeyPrefix);
-        SnapshotIds = new JournalBrowser(new(PluginStore.Open(system, isUrgent: false)), keys).ListSnapshotIdsAsync();
+        var prefix = new PluginSettings(config, PluginSettings.SnapshotSection).KeyPrefix;
+        SnapshotIds = new SlicedBrowser(PluginStore.Of(system).GetRouter(prefix)).ListSnapshotIdsAsync();
     }
 
     public string Name { get; }
@@ -172,7 +173,7 @@ internal sealed class CopySide
 
     private async Task AppendAsync(List<CopiedEvent> events, IReadOnlyDictionary<string, long> stored)
     {
-        var waiting = new Queue<RecordWrite>();
+        List<RecordWrite> records = [];
         Dictionary<RecordWrite, JournalItem> items = [];
         Dictionary<string, long> queued = [];
         foreach (var next in events)
@@ -182,17 +183,14 @@ internal sealed class CopySide
             var highest = queued.GetValueOrDefault(item.PersistenceId, stored[item.PersistenceId]);
             var record = new RecordWrite(item.PersistenceId, highest, default);
             record.Add(write.Events, write.SizeBytes);
-            waiting.Enqueue(record);
+            records.Add(record);
             items[record] = item;
             queued[item.PersistenceId] = item.SequenceNr;
         }
 
-        while (WriteBatcher.TakeBatch(waiting) is { Count: > 0 } batch)
-        {
-            await _quorum!.Value.Committer.CommitAsync(batch).ConfigureAwait(false);
-            if (batch.Find(record => record.Task.Exception is not null) is { } failed)
-                await CopyErrors.NameAsync(failed.Task, $"write {items[failed]} to {Name}").ConfigureAwait(false);
-        }
+        await CopyErrors.NameAsync(_quorum!.Value.Writer.WriteInOrderAsync(records), $"write to {Name}").ConfigureAwait(false);
+        if (records.Find(record => record.Task.Exception is not null) is { } failed)
+            await CopyErrors.NameAsync(failed.Task, $"write {items[failed]} to {Name}").ConfigureAwait(false);
     }
 
     private SerializedWrite Serialize(CopiedEvent next, JournalItem item)

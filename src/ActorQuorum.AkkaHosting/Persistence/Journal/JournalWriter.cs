@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
 using Akka.Actor;
 using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
 /// <summary>Turns an actor's atomic writes into records. An atomic write is never split, and small ones share a record.</summary>
-internal sealed class JournalWriter(ExtendedActorSystem system, WriteBatcher batcher, int maxWriteBytes, int keyPrefixBytes)
+internal sealed class JournalWriter(ExtendedActorSystem system, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
 {
     private readonly int _maxSharedBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
     private readonly IdQueue _queue = new();
@@ -63,11 +64,11 @@ internal sealed class JournalWriter(ExtendedActorSystem system, WriteBatcher bat
             {
                 try
                 {
-                    await batcher.WriteAsync(record).ConfigureAwait(false);
+                    await writer.WriteAsync(record).ConfigureAwait(false);
                 }
                 catch (QuorumException) when (isImport && record == records[0] && record.ConflictingHead == 0)
                 {
-                    await batcher.WriteAsync(record.AsFirst()).ConfigureAwait(false);
+                    await writer.WriteAsync(record.AsFirst()).ConfigureAwait(false);
                 }
             }
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
-using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
 using Akka.Configuration;
@@ -22,11 +22,14 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     /// <summary>Whether the current message comes from a program that writes without a persistent actor, such as a migration.</summary>
     private bool _isImport;
 
+    /// <summary>Null until the journal has several clusters.</summary>
+    private DirectReplies? _replies;
+
     public QuorumJournal(Config config) =>
         (_settings, _parts) = (new(config, PluginSettings.JournalSection), new(CreateParts, LazyThreadSafetyMode.PublicationOnly));
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
-        PluginStore.CheckAsync(_system, _settings, base.CheckHealthAsync(cancellationToken), cancellationToken);
+        PluginHealth.CheckAsync(_system, _settings, base.CheckHealthAsync(cancellationToken), cancellationToken);
 
     public override async Task<long> ReadHighestSequenceNrAsync(
         string persistenceId, long fromSequenceNr, CancellationToken cancellationToken)
@@ -35,8 +38,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         {
             // A restarted actor must see the writes that its predecessor left in progress.
             await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            var (highest, _) =
-                await _parts.Value.Reader.ReadHighestAsync(KeyName.Of(persistenceId), cancellationToken).ConfigureAwait(false);
+            var highest = await _parts.Value.Reader.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
 
             // In a recovery, Akka passes the number of the snapshot.
             if (fromSequenceNr > highest) _parts.Value.Writer.Gaps.Add(persistenceId, writerGuid: null, fromSequenceNr + 1, highest);
@@ -87,7 +89,16 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     {
         var sender = (message as WriteMessages)?.PersistentActor ?? (message as DeleteMessagesTo)?.PersistentActor;
         _isImport = sender is null || !MayBePersistent(sender);
-        return base.AroundReceive(receive, message);
+        if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Current?.Map is null)
+            return _replies?.TryHandle(message) == true || base.AroundReceive(receive, message);
+        if (_replies is null)
+        {
+            _replies = new(Self);
+            base.AroundReceive(receive, _replies.CreateLastQueuedWrite());
+        }
+
+        _replies.Add(write, WriteDirectlyAsync(write));
+        return true;
     }
 
     protected override Task<IImmutableList<Exception?>?> WriteMessagesAsync(
@@ -99,11 +110,11 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
         try
         {
-            var (writer, _, deleter) = _parts.Value;
+            var (router, writer, _) = _parts.Value;
             await writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            await deleter.DeleteAsync(
-                KeyName.Of(persistenceId), toSequenceNr, cancellationToken,
-                head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr)).ConfigureAwait(false);
+            await new ChainReader(router, isUrgent: false).DeleteAsync(
+                persistenceId, toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr),
+                cancellationToken).ConfigureAwait(false);
         }
         catch (QuorumException e)
         {
@@ -119,13 +130,42 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         _ => writer is IActorRefScope { IsLocal: false },
     };
 
-    private Parts CreateParts()
+    /// <summary>Does what Akka does for a write: it rejects the events if an adapter fails, and limits the time.</summary>
+    private async Task<IImmutableList<Exception?>?> WriteDirectlyAsync(WriteMessages write)
     {
-        var (store, keys) = (PluginStore.Open(_system, isUrgent: true), new PersistenceKeys(_settings.KeyPrefix));
-        var writer = new JournalWriter(
-            _system, new(new(store, keys, _settings.Sharing)), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
-        return new(writer, new(new(store), keys), new(PluginStore.Open(_system, isUrgent: false), keys));
+        List<AtomicWrite> adapted;
+        try
+        {
+            adapted = [.. PreparePersistentBatch(write.Messages)];
+        }
+        catch (Exception e)
+        {
+            return [.. write.Messages.OfType<AtomicWrite>().Select(_ => e)];
+        }
+
+        var limit = _parts.Value.CallTimeout;
+        using var timeout = new CancellationTokenSource(limit);
+        try
+        {
+            return await WriteMessagesAsync(adapted, timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException e) when (timeout.IsCancellationRequested)
+        {
+            throw new TimeoutException($"The write has not ended within circuit-breaker.call-timeout, which is {limit}.", e);
+        }
     }
 
-    private sealed record Parts(JournalWriter Writer, EventReader Reader, EventDeleter Deleter);
+    private Parts CreateParts()
+    {
+        var router = PluginStore.Of(_system).GetRouter(_settings.KeyPrefix);
+        var reader = new ChainReader(router, isUrgent: true);
+        var writer = new JournalWriter(
+            _system, new(router, reader, _settings.Sharing), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
+        return new(router, writer, reader) { CallTimeout = _settings.CallTimeout };
+    }
+
+    private sealed record Parts(JournalRouter Router, JournalWriter Writer, ChainReader Reader)
+    {
+        public TimeSpan CallTimeout { get; init; }
+    }
 }

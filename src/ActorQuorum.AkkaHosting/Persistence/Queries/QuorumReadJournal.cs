@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Journals.Slicing;
 using Akka;
 using Akka.Actor;
 using Akka.Configuration;
@@ -16,7 +16,8 @@ namespace ActorQuorum.AkkaHosting;
 /// <remarks>
 /// A current query returns what was stored when it began, and fails if the cluster has no quorum. A live query waits for new events,
 /// and for the quorum. Offsets rise in the order in which the events were stored, but they are not consecutive. A query from an
-/// offset that this journal has not issued fails with an <see cref="UnknownOffsetException"/>.
+/// offset that this journal has not issued fails with an <see cref="UnknownOffsetException"/>. With several clusters, each offset is a
+/// <see cref="JournalOffset"/>, and only the events of one persistence id have an order.
 /// </remarks>
 public sealed class QuorumReadJournal
     : IPersistenceIdsQuery, ICurrentPersistenceIdsQuery, IEventsByPersistenceIdQuery, ICurrentEventsByPersistenceIdQuery,
@@ -27,8 +28,8 @@ public sealed class QuorumReadJournal
 
     private readonly ExtendedActorSystem _system;
     private readonly EventAdapters _adapters;
-    private readonly JournalQueries _current;
-    private readonly JournalQueries _live;
+    private SlicedQueries _current;
+    private SlicedQueries _live;
     private Func<UnreadableEventException, bool>? _skips;
 
     internal QuorumReadJournal(ExtendedActorSystem system, Config config)
@@ -37,9 +38,9 @@ public sealed class QuorumReadJournal
         if (!system.Settings.Config.HasPath(journal))
             throw new ConfigurationException($"The read journal's write-plugin '{journal}' does not exist: name the path of a journal.");
         var settings = new PluginSettings(system.Settings.Config.GetConfig(journal), PluginSettings.JournalSection);
-        var (store, keys) = (PluginStore.Open(system, isUrgent: false), new PersistenceKeys(settings.KeyPrefix));
+        var router = PluginStore.Of(system).GetRouter(settings.KeyPrefix);
         (_system, _adapters) = (system, Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
-        (_current, _live) = (new(store, keys, isLive: false), new(store, keys, isLive: true));
+        (_current, _live) = (new(router, IsLive: false), new(router, IsLive: true));
     }
 
     /// <summary>Returns a read journal whose queries can leave out events that cannot be read.</summary>
@@ -49,6 +50,18 @@ public sealed class QuorumReadJournal
     {
         var copy = (QuorumReadJournal)MemberwiseClone();
         copy._skips = skips ?? throw new ArgumentNullException(nameof(skips));
+        return copy;
+    }
+
+    /// <summary>Returns a read journal for some slices, so that several workers can share a projection.</summary>
+    /// <param name="slices">The slices. They limit all queries except those for one persistence id.</param>
+    /// <returns>A copy of this read journal. Unless it has all slices, its offsets are of the type <see cref="JournalOffset"/>.</returns>
+    public QuorumReadJournal ForSlices(SliceRange slices)
+    {
+        ArgumentNullException.ThrowIfNull(slices);
+        var copy = (QuorumReadJournal)MemberwiseClone();
+        copy._current = _current with { Slices = slices };
+        copy._live = _live with { Slices = slices };
         return copy;
     }
 
@@ -78,25 +91,25 @@ public sealed class QuorumReadJournal
 
     /// <summary>Returns the stored and the new events that have a tag.</summary>
     /// <param name="tag">The tag.</param>
-    /// <param name="offset">None, the <see cref="Sequence"/> of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset) =>
         ByTag(_live, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
     /// <summary>Returns the stored events that have a tag.</summary>
     /// <param name="tag">The tag.</param>
-    /// <param name="offset">None, the <see cref="Sequence"/> of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset) =>
         ByTag(_current, tag ?? throw new ArgumentNullException(nameof(tag)), offset);
 
     /// <summary>Returns all stored and new events.</summary>
-    /// <param name="offset">None, the <see cref="Sequence"/> of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset) => ByTag(_live, null, offset);
 
     /// <summary>Returns all stored events.</summary>
-    /// <param name="offset">None, the <see cref="Sequence"/> of the last handled event, a count from the end, or a time.</param>
+    /// <param name="offset">None, the offset of the last handled event, a count from the end, or a time.</param>
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset) => ByTag(_current, null, offset);
 
@@ -116,27 +129,29 @@ public sealed class QuorumReadJournal
         };
     }
 
-    /// <summary>Writers' clocks differ, so every event after the first match is returned.</summary>
-    private static IAsyncEnumerable<IEnumerable<FoundEvent>> SkipBefore(IAsyncEnumerable<IEnumerable<FoundEvent>> pages, long ticks)
+    private static Func<IAsyncEnumerable<IEnumerable<FoundEvent>>> After(SlicedQueries queries, string? tag, JournalPosition position)
     {
-        var hasBegun = false;
-        return pages.Select(page => page.Where(found => (hasBegun |= found.Event.Timestamp >= ticks) || found.Event.Damage is not null));
+        // An offset of other slices fails at once.
+        var start = position.For(queries.Slices);
+        return () => queries.ByTagAsync(tag, start);
     }
 
-    private Source<EventEnvelope, NotUsed> ByPersistenceId(JournalQueries queries, string persistenceId, long from, long to)
+    private Source<EventEnvelope, NotUsed> ByPersistenceId(SlicedQueries queries, string persistenceId, long from, long to)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
         return ToSource(() => queries.ByPersistenceIdAsync(persistenceId, from, to)).SelectMany(ToEnvelopes);
     }
 
-    private Source<EventEnvelope, NotUsed> ByTag(JournalQueries queries, string? tag, Offset? offset) => ToSource<FoundEvent>(offset switch
+    private Source<EventEnvelope, NotUsed> ByTag(SlicedQueries queries, string? tag, Offset? offset) => ToSource(offset switch
     {
-        null or NoOffset => () => queries.ByTagAsync(tag, 0),
-        Sequence sequence => () => queries.ByTagAsync(tag, Math.Max(0, sequence.Value)),
+        null or NoOffset => After(queries, tag, JournalPosition.Start),
+        Sequence sequence => After(queries, tag, JournalPosition.After(Math.Max(0, sequence.Value))),
+        JournalOffset stored => After(queries, tag, stored.Position),
         FromEnd last => () => queries.FromEndAsync(tag, last.Count),
-        TimeBasedUuid uuid when GetTicks(uuid.Value) is { } ticks => () => SkipBefore(queries.ByTagAsync(tag, 0), ticks),
+        TimeBasedUuid uuid when GetTicks(uuid.Value) is { } ticks => () => queries.FromTimeAsync(tag, ticks),
         _ => throw new ArgumentException(
-            $"The offset {offset} is not supported: use NoOffset, Sequence, FromEnd, or a UUID of version 1 or 7.", nameof(offset)),
+            $"The offset {offset} is not supported: use NoOffset, Sequence, JournalOffset, FromEnd, or a UUID of version 1 or 7.",
+            nameof(offset)),
     }).SelectMany(ToEnvelopes);
 
     /// <summary>Runs after the buffer, which would drop the event before an unreadable one.</summary>
@@ -147,8 +162,8 @@ public sealed class QuorumReadJournal
         {
             var payload = stored.Deserialize(_system, id);
             var events = _adapters.Get(payload.GetType()).FromJournal(payload, stored.Manifest).Events;
-            return [.. events.Select(next =>
-                new EventEnvelope(new Sequence(offset), id, stored.SequenceNr, next, stored.Timestamp, [.. stored.Tags]))];
+            Offset after = found.Position is { } position ? new JournalOffset(position) : new Sequence(offset);
+            return [.. events.Select(next => new EventEnvelope(after, id, stored.SequenceNr, next, stored.Timestamp, [.. stored.Tags]))];
         }
         catch (Exception e)
         {

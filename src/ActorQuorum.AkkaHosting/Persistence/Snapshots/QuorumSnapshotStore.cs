@@ -21,12 +21,12 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     private readonly CancellationTokenSource _stopped = new();
 
     /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
-    private readonly Lazy<StoredSnapshots> _snapshots;
+    private readonly Lazy<SlicedSnapshots> _snapshots;
 
     public QuorumSnapshotStore(Config config) => (_settings, _snapshots) = (new(config, PluginSettings.SnapshotSection), new(Open));
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
-        PluginStore.CheckAsync(_system, _settings, base.CheckHealthAsync(cancellationToken), cancellationToken);
+        PluginHealth.CheckAsync(_system, _settings, base.CheckHealthAsync(cancellationToken), cancellationToken);
 
     protected override void PostStop()
     {
@@ -76,7 +76,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
             return true;
         });
 
-    private async Task<T> RunAsync<T>(string persistenceId, string action, Func<StoredSnapshots, Task<T>> operation)
+    private async Task<T> RunAsync<T>(string persistenceId, string action, Func<SlicedSnapshots, Task<T>> operation)
     {
         try
         {
@@ -88,22 +88,20 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         }
     }
 
-    private StoredSnapshots Open()
+    private SlicedSnapshots Open()
     {
-        var snapshots = new StoredSnapshots(
-            PluginStore.Open(_system, isUrgent: false), new(PluginStore.Open(_system, isUrgent: true)), new(_settings.KeyPrefix),
-            _settings.GetSize("chunk-size"));
-        _ = SweepAsync(snapshots.Uploads, _settings.AbandonedAfter, _stopped.Token);
+        var snapshots = new SlicedSnapshots(PluginStore.Of(_system).GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"));
+        _ = SweepAsync(snapshots, _settings.AbandonedAfter, _stopped.Token);
         return snapshots;
     }
 
-    private async Task SweepAsync(SnapshotUploads uploads, TimeSpan period, CancellationToken cancellationToken)
+    private async Task SweepAsync(SlicedSnapshots snapshots, TimeSpan period, CancellationToken cancellationToken)
     {
         while (!cancellationToken.IsCancellationRequested)
         {
             try
             {
-                await uploads.SweepAsync(cancellationToken).ConfigureAwait(false);
+                await snapshots.SweepAsync(cancellationToken).ConfigureAwait(false);
             }
             catch (Exception e)
             {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Doctor;
 using ActorQuorum.Cli.Invocation;
@@ -20,11 +21,20 @@ internal static class DoctorCommand
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);
-            var members = await new MemberExaminer(etcd, client.Timeout(parsed)).ExamineAllAsync();
-            var checks = new ClusterChecks(members, DateTimeOffset.UtcNow, etcd.Endpoints[0].CertificateEnd).Run();
+            var timeout = client.Timeout(parsed);
+            var members = await new MemberExaminer(etcd, timeout).ExamineAllAsync();
+            List<Check> checks = [.. Judge(etcd, members)];
+            if (members.Any(member => member.Status is { Leader: > 0 }))
+                checks.AddRange(await new JournalChecks(etcd, timeout, ExamineAsync).RunAsync());
             DoctorOutput.Print(checks, client.Format(parsed));
             return checks.Any(check => check.Findings.Count > 0) ? ExitCode.Failed : ExitCode.Ok;
+
+            async Task<IReadOnlyList<Check>> ExamineAsync(EtcdClient other) =>
+                Judge(other, await new MemberExaminer(other, timeout).ExamineAllAsync());
         });
         return command;
     }
+
+    private static IReadOnlyList<Check> Judge(EtcdClient etcd, ExaminedMember[] members) =>
+        new ClusterChecks(members, DateTimeOffset.UtcNow, etcd.Endpoints[0].CertificateEnd).Run();
 }

@@ -42,12 +42,13 @@ internal static class SimulateCommand
         protocol.AcceptOnlyFromAmong("raft", "constant");
         var runs = new Option<string>("--runs")
         {
-            Description = "The runs of each seed with Raft: faults, pressure, or all. "
-                + "Under pressure, the seed draws a load for three nodes with small disks, and ignores --nodes, --duration and --faults.",
+            Description = "The runs of each seed with Raft: faults, pressure, all (those two), or journal. "
+                + "Under pressure, the seed draws a load for three nodes with small disks. A journal grows to several clusters. "
+                + "Both ignore --nodes, --duration and --faults.",
             HelpName = "NAME",
             DefaultValueFactory = _ => "all",
         };
-        runs.AcceptOnlyFromAmong("all", "faults", "pressure");
+        runs.AcceptOnlyFromAmong("all", "faults", "pressure", "journal");
         var trace = new Option<string?>("--trace")
         {
             Description = "Write all events of the run to a file (only with one seed).", HelpName = "FILE",
@@ -69,8 +70,12 @@ internal static class SimulateCommand
         {
             var range = ParseSeedRange(parsed.GetValue(seed), parsed.GetValue(seeds));
             var chosenRuns = parsed.GetValue(runs)!;
-            if (chosenRuns == "pressure" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
-                throw new CommandFailedException(ExitCode.Usage, "--runs pressure works neither with --view nor with --protocol constant.");
+            if (chosenRuns is "pressure" or "journal" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
+            {
+                throw new CommandFailedException(
+                    ExitCode.Usage, $"--runs {chosenRuns} works neither with --view nor with --protocol constant.");
+            }
+
             if (parsed.GetValue(protocol) == "constant")
             {
                 if (parsed.GetValue(view))
@@ -110,6 +115,13 @@ internal static class SimulateCommand
         RunSettings settings, string runs, SeedRange range, string? trace, CancellationToken cancellationToken)
     {
         using var file = OpenTrace(trace, range);
+        if (runs == "journal")
+        {
+            var journals = new JournalBatch(file, range);
+            await SweepAsync(journals, range, () => "seeds of a growing journal", cancellationToken);
+            return journals.Report();
+        }
+
         if (runs != "pressure" && await FindFailureAsync(settings, file, range, cancellationToken) is { } failed)
         {
             PrintFailure(failed, settings);

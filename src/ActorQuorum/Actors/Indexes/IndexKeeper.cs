@@ -29,6 +29,8 @@ internal sealed class IndexKeeper
         _donor = new(node, disk, _values);
     }
 
+    public IndexReclaimer Reclaimer => _reclaimer;
+
     public void Handle(FromPeer received)
     {
         if (received.Message is IndexRangeRequest request) _donor.OnRequest(received.From, request);

@@ -18,6 +18,9 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
     /// <summary>Whether the first step of its final merge is published.</summary>
     public bool HasBegun { get; set; }
 
+    /// <summary>Whether its final merge has all layers that were in files. Damage or a lack of room can leave some out.</summary>
+    public bool HasAllLayers { get; set; }
+
     /// <summary>Null while it runs. False if it has failed.</summary>
     public bool? HasSucceeded { get; set; }
 
@@ -159,6 +162,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         }
 
         var choice = planner.ChooseSweep(out _beginsSweep);
+        if (choice is { } chosen) _sweep.HasAllLayers = Index.Older.All.Take(chosen.First).All(layer => layer is MemoryRun);
         if (choice is null) EndSweep(hasSucceeded: false);
         return choice;
     }

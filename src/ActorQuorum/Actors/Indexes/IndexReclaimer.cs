@@ -41,6 +41,12 @@ internal sealed class IndexReclaimer(
     private TimeSpan _endedAt;
     private TimeSpan _pause;
 
+    /// <summary>Says whether a purge needs a sweep, however little garbage there is.</summary>
+    public Func<bool> IsSweepNeeded { get; set; } = static () => false;
+
+    /// <summary>The index no longer has the versions that a compaction of the journals at this revision drops.</summary>
+    public long SweptJournals { get; private set; }
+
     private KeyIndexRoot Index => node.View.State.View.Index;
 
     private long KeptBytes => Index.Older.UsedBytes - IndexUse.Of(Index).GarbageBytes;
@@ -82,9 +88,10 @@ internal sealed class IndexReclaimer(
         // A new sweep would start at the first key again. That helps only if the current merge cannot go on, or is outdated.
         if (merger.IsMergingOldest && !merger.LacksRoom && !IsMergeOutdated) return;
         var hasGarbage = index.Horizon.Progress > _sweptCompaction && IndexUse.Of(index).GarbageBytes >= GetMinGarbageBytes(index);
-        if (!hasGarbage && valueReclaimer.Wanted is null && FindHealed(index).Count == 0) return;
+        var isNeeded = IsSweepNeeded();
+        if (!isNeeded && !hasGarbage && valueReclaimer.Wanted is null && FindHealed(index).Count == 0) return;
         _triedCompaction = index.Horizon.Progress;
-        var round = new Round(_triedCompaction, valueReclaimer.Wanted);
+        var round = new Round(_triedCompaction, valueReclaimer.Wanted) { IsNeeded = isNeeded, Journals = index.Horizon.Journals };
         _round = round;
         _isBusy = true;
         disk.Run(
@@ -116,7 +123,7 @@ internal sealed class IndexReclaimer(
         var emptied = FindHealed(index);
         var freeBytes = (node.Disk?.FreeBytes ?? long.MaxValue) - (node.Disk?.MergeBytes ?? 0);
         emptied.UnionWith(round.Pass?.Choose(round.Candidates, index.Older, freeBytes) ?? []);
-        if (emptied.Count == 0 && round.Compaction <= _sweptCompaction)
+        if (!round.IsNeeded && emptied.Count == 0 && round.Compaction <= _sweptCompaction)
         {
             End(round);
             return;
@@ -131,9 +138,11 @@ internal sealed class IndexReclaimer(
     private void End(Round round)
     {
         var hasGained = round.Sweep is { HasSucceeded: true } sweep && (sweep.MovedBytes > 0 || round.Compaction > _sweptCompaction);
+        var isComplete = round.Sweep is { HasSucceeded: true, HasAllLayers: true };
+        if (isComplete) SweptJournals = round.Journals;
         _round = null;
         _endedAt = context.Now;
-        if (hasGained) _pause = s_minPause;
+        if (hasGained || (isComplete && round.IsNeeded)) _pause = s_minPause;
         else if (round.Sweep is { HasSucceeded: false }) _pause = s_pauseWithoutRoom;
         else _pause = TimeSpan.FromTicks(Math.Clamp(2 * _pause.Ticks, s_minPause.Ticks, s_maxPause.Ticks));
         context.Storage.Tell(ValuesMoved.Instance);
@@ -161,6 +170,10 @@ internal sealed class IndexReclaimer(
         public long Revision { get; set; }
 
         public long Compaction => compaction;
+
+        public long Journals { get; init; }
+
+        public bool IsNeeded { get; init; }
 
         public ReclaimPass? Pass => pass;
 

@@ -3,6 +3,7 @@ using ActorQuorum.Duties;
 using ActorQuorum.Duties.Admission;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Duties.Compaction;
+using ActorQuorum.Duties.Journals;
 using ActorQuorum.Duties.Leases;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Duties.Upgrades;
@@ -42,7 +43,7 @@ internal sealed class NodeActor : TurnActor
             new AutoCompaction(duty), new StateChecks(duty), new MemberSurveys(duty),
             new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
-            new HeapWatch(duty, context.Lifetime, pending.Memory),
+            new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty),
         ];
         _router = new(context, node, pending, _duties, leases, _forElection);
     }

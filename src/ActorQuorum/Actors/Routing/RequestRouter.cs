@@ -5,7 +5,6 @@ using ActorQuorum.Duties.Leases;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Actors.Routing;
 
@@ -290,7 +289,7 @@ internal sealed class RequestRouter(
             leases.OnProposed(request);
             Next.OnProposed(request.Id);
             var command = request.Outgoing;
-            if (AppendBatch.Is(command.Span)) command = AppendBatch.Stamp(command, node.View.ClusterId, context.Time.GetUtcNow());
+            foreach (var duty in duties) command = duty.Stamp(command);
             forElection.Add(new Propose(request.Id, command));
         }
         else if (request.IsQuery)

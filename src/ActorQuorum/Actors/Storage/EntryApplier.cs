@@ -47,6 +47,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private long _appliedTerm;
     private long _toldIndex = node.View.State.AppliedIndex;
     private long _untoldBytes;
+    private long _reportedPurge;
 
     /// <summary>Ends when the value that blocks the current command is healed, or with false if no member has it.</summary>
     private Task<bool>? _healing;
@@ -173,9 +174,19 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         node.View.State = _store.Publish(_appliedIndex, _appliedTerm);
         _store.Announce();
+        ReportPurge();
         if (_store.Values?.New.HasBatch != true || context.AreValuesBeingWritten) return;
         context.AreValuesBeingWritten = true;
         context.Upkeep.Tell(NodeTick.Instance);
+    }
+
+    /// <summary>A replay begins no purge. It may have ended before the restart, and a client that still waits asks again.</summary>
+    private void ReportPurge()
+    {
+        var (revision, index) = _store.LastPurge;
+        if (revision <= _reportedPurge || index <= node.Storage.RecoveredIndex) return;
+        _reportedPurge = revision;
+        context.Upkeep.Tell(new PurgeWanted(revision));
     }
 
     private void SetBlocking(StoredValue? value)

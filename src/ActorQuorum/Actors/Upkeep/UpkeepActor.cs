@@ -25,6 +25,7 @@ internal sealed class UpkeepActor : TurnActor
     private readonly ValueKeeper? _values;
     private readonly IndexKeeper? _index;
     private readonly FileWatch? _files;
+    private readonly FilePurger _purger;
 
     public UpkeepActor(ActorHost context, Replica node)
         : base(context, node.Options.Limits.TurnMessages)
@@ -38,6 +39,7 @@ internal sealed class UpkeepActor : TurnActor
         _hasher = new(context, node, _disk);
         if (node.Store.Values is { } values) _values = new(context, node, _disk, _taker, values);
         if (_values is not null) _index = new(context, node, _disk, _taker, _values.Reclaimer);
+        _purger = new(context, node, _disk, _values?.Reclaimer, _index?.Reclaimer);
         if (node.Storage.Guard is { } guard) _files = new(context, node, _disk, _taker, guard);
         _taker.Placed += snapshot =>
         {
@@ -75,6 +77,7 @@ internal sealed class UpkeepActor : TurnActor
             case CancelExport(var request): _exporter.OnExportCancelled(request); break;
             case ExportEnded(var export): _exporter.OnExportEnded(export); break;
             case HashState work: _hasher.Begin(work); break;
+            case PurgeWanted(var revision): _purger.Request(revision); break;
             case TrimLog(var trim): _disk.Run(trim); break;
             case UpkeepDiskDone: _disk.OnJobCompleted(); break;
             case NodeTick: break;
@@ -89,6 +92,7 @@ internal sealed class UpkeepActor : TurnActor
         {
             _values?.Continue();
             _index?.Continue(_receiver.IsReceiving);
+            _purger.Continue();
         }
 
         _taker.Continue();
@@ -97,6 +101,6 @@ internal sealed class UpkeepActor : TurnActor
         _receiver.Continue();
         _exporter.Continue();
         _context.IsUpkeepBusy = _taker.DraftIndex is not null || _sender.IsBusy || _hasher.IsBusy || _receiver.IsBusy
-            || _exporter.IsBusy || _values?.IsBusy == true;
+            || _exporter.IsBusy || _purger.IsBusy || _values?.IsBusy == true;
     }
 }

@@ -43,6 +43,9 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// <summary>With index files, the pass that is worth making. A merge then moves the values.</summary>
     public ReclaimPass? Wanted { get; private set; }
 
+    /// <summary>For a purge, the files up to this number are emptied, however little garbage they have.</summary>
+    public int EmptiesUpTo { get; set; }
+
     public void Continue()
     {
         if (!_isBusy && context.Now >= _nextLook) Look();
@@ -71,6 +74,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
             {
                 IsUrgent = IsShort,
                 SnapshotBytes = SnapshotBytes,
+                EmptiesUpTo = EmptiesUpTo,
             };
             if (node.View.State.View.Keys.HasFiles) (Wanted, _pass) = (_pass, null);
         }
@@ -96,7 +100,8 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     {
         var usedBytes = node.View.State.View.Keys.Sizes.DiskBytes - values.New.SizeBytes;
         var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
-        return garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) || HasManySmall(files);
+        return garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) || HasManySmall(files)
+            || files.Exists(file => file.Number <= EmptiesUpTo);
     }
 
     private bool HasManySmall(List<ValueFile> files) =>

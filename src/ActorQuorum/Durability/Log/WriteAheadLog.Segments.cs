@@ -12,10 +12,21 @@ internal sealed partial class WriteAheadLog
     /// <summary>How much space is preallocated at a time. Large batches are written without preallocation.</summary>
     private const int PreallocationBytes = 256 << 10;
 
+    private long _endedSegment;
+
+    /// <summary>Makes the next batch begin a new segment, and returns the number of the current one. Any thread can call this.</summary>
+    public long EndSegment()
+    {
+        lock (_reader.Gate) return _endedSegment = _segment;
+    }
+
+    /// <summary>Whether a segment up to this number is still in the directory. Any thread can call this.</summary>
+    public bool HasSegmentUpTo(long segment) => _files.List(_directory).Any(name => SegmentHeader.ParseFileName(name) <= segment);
+
     private void BeginBatch()
     {
         // A reset makes all existing segments obsolete. Start a new segment now, so that they can be deleted soon.
-        if (_file.Length >= _options.SegmentSizeBytes || _wasReset)
+        if (_file.Length >= _options.SegmentSizeBytes || _wasReset || _segment == _endedSegment)
         {
             Roll();
             AddBatchHeader();

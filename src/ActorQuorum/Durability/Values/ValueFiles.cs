@@ -71,6 +71,9 @@ internal sealed class ValueFiles : IDisposable
     /// <summary>The directory is created with its first file, so this asks for the space of the data directory.</summary>
     public long GetFreeBytes() => _fileSystem.GetFreeBytes(Path.GetDirectoryName(_directory)!);
 
+    /// <summary>Lists the numbers of the files in the directory. It includes those that another program keeps from being deleted.</summary>
+    public IEnumerable<int> ListDirectory() => _fileSystem.ListIfExists(_directory).Select(ParseNumber).OfType<int>();
+
     /// <summary>Adds a file that a snapshot refers to. Returns false if it is missing, or ends before the value does.</summary>
     public bool Open(long location, int length) => (uint)location + (long)length <= Open(GetNumber(location), isIndex: false).SizeBytes;
 

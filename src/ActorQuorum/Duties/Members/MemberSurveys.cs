@@ -127,6 +127,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
             DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? 0 : state.DiskQuotaBytes,
             DamagedValues = damaged,
             HealedValues = healed,
+            PurgedRevision = _node.View.PurgedRevision,
             Requests = _node.Tally.Requests,
             WriteDurations = _node.Tally.ProposalSeconds.Counts,
             FlushDurations = _node.Tally.FsyncSeconds.Counts,

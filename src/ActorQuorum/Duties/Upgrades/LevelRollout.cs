@@ -50,7 +50,7 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
         if (GiveUpCommand.Is(request.Payload.Span) && isOnItsWay && context.MemberIds.All(id => _node.GetSupportedLevel(id) >= needed))
             return null;
         if (needed <= Level) return null;
-        return JournalCommands.Is((CommandKind)request.Payload.Span[1]) ? HoldAppend(needed) : Explain(needed);
+        return Command.IsForJournal((CommandKind)request.Payload.Span[1]) ? HoldAppend(needed) : Explain(needed);
     }
 
     /// <summary>

@@ -18,8 +18,26 @@ internal sealed record AppendRecord(
     /// <summary>The record, the head, the entry in the index of all events, and the entry in the list of ids.</summary>
     public const int UntaggedKeys = 4;
 
+    /// <summary>Whether the writer has found <see cref="KnownHighest"/> to be the head in the earlier clusters of the slice.</summary>
+    public bool Continues { get; init; }
+
     /// <summary>The value without its format and its epoch, which take one byte each.</summary>
     public ReadOnlyMemory<byte> AfterEpoch => Value[2..];
+}
+
+/// <summary>The answer for one record of an append.</summary>
+internal enum AppendResult : byte
+{
+    Stored = 0,
+
+    /// <summary>The writer does not know the head.</summary>
+    Conflict = 1,
+
+    /// <summary>This cluster's map gives the slice to another one.</summary>
+    OtherCluster = 2,
+
+    /// <summary>The id may have a head in an earlier cluster. See <see cref="AppendRecord.Continues"/>.</summary>
+    EarlierHead = 3,
 }
 
 /// <summary>Whether an append writes a <see cref="SharedEntry"/>. The numbers are stored in the log.</summary>
@@ -50,6 +68,9 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>Added to the number of the <see cref="Sharing"/>.</summary>
     private const int StrictFlag = 4;
 
+    /// <summary>Only a strict append can have this flag.</summary>
+    private const int ShareFlag = 8;
+
     private static readonly DateTimeOffset s_origin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     public Sharing Sharing { get; init; }
@@ -57,14 +78,23 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>Whether a record is also refused if its writer is ahead of the head. It would leave a hole, as after a restore.</summary>
     public bool IsStrict { get; init; }
 
+    /// <summary>The <see cref="JournalCluster.Id"/> that the writer expects here. Null if it knows no map.</summary>
+    public long? ShareId { get; init; }
+
     public int KeyCount => Records.Sum(record => AppendRecord.UntaggedKeys + record.Tags.Length);
 
-    public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.Append, ..];
+    public static bool NeedsStamp(ReadOnlySpan<byte> command) =>
+        command is [_, (byte)CommandKind.Append or (byte)CommandKind.MapJournal, ..];
 
     /// <summary>Begins a request. <see cref="Write"/> adds each record.</summary>
-    public static PackedWriter Begin(PersistenceKeys keys, int records, int capacity, Sharing sharing = default, bool isStrict = false) =>
-        new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix)
-            .Number((int)sharing + (isStrict ? StrictFlag : 0)).Number(records);
+    public static PackedWriter Begin(
+        PersistenceKeys keys, int records, int capacity, Sharing sharing = default, bool isStrict = false, long? shareId = null)
+    {
+        var flags = (int)sharing + (isStrict ? StrictFlag : 0) + (shareId is null ? 0 : ShareFlag);
+        var request = new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix).Number(flags);
+        if (shareId is { } id) request.FixedNumber(id);
+        return request.Number(records);
+    }
 
     /// <summary>Reads only the start of a request.</summary>
     public static bool HasStrictFlag(ReadOnlySpan<byte> request)
@@ -90,6 +120,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
         level < FeatureLevel.StrictAppends && kind == CommandKind.Append && HasStrictFlag(request.Span) ? default : request;
 
+    /// <summary>In a request with a <see cref="ShareId"/>, the number for <see cref="AppendRecord.Continues"/> must follow.</summary>
     public static void Write(
         PackedWriter request, KeyName id, long knownHighest, long last, IReadOnlyCollection<string> tags, ReadOnlySpan<byte> value)
     {
@@ -119,7 +150,10 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             var time = reader.FixedNumber();
             var prefix = reader.Text();
             var flags = reader.Number();
-            var sharing = (Sharing)(flags & ~StrictFlag);
+            var sharing = (Sharing)(flags & ~(StrictFlag | ShareFlag));
+            var isStrict = (flags & StrictFlag) != 0;
+            long? shareId = (flags & ShareFlag) == 0 ? null : reader.FixedNumber();
+            if (shareId is not null && !isStrict) return null;
             var count = reader.Count();
             if (count > MaxRecords || !Enum.IsDefined(sharing) || !PersistenceKeys.IsName(prefix)) return null;
             var records = new AppendRecord[count];
@@ -128,6 +162,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             for (var i = 0; i < count; i++)
             {
                 records[i] = ReadRecord(ref reader, request, i, keysLeft);
+                if (shareId is not null && reader.Number() != 0) records[i] = records[i] with { Continues = true };
                 keysLeft -= AppendRecord.UntaggedKeys + records[i].Tags.Length;
                 events += records[i].Events;
             }
@@ -135,7 +170,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             if (!reader.IsAtEnd || events > MaxEvents) return null;
             return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records)
             {
-                Sharing = sharing, IsStrict = (flags & StrictFlag) != 0,
+                Sharing = sharing, IsStrict = isStrict, ShareId = shareId,
             };
         }
         catch (InvalidDataException)

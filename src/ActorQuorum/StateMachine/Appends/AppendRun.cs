@@ -8,10 +8,14 @@ namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>
 /// Applies an <see cref="AppendBatch"/> in one revision. A record whose writer does not know the head of its id is refused alone. The
-/// answer has a byte for each record, which is 1 if it was refused. Unless index entries are shared, the keys are those
-/// that a transaction of an earlier release writes, so all releases can use one journal.
+/// answer has an <see cref="AppendResult"/> for each record. Unless index entries are shared, the keys are those that a transaction of
+/// an earlier release writes, so all releases can use one journal.
 /// </summary>
-internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revision)
+/// <param name="index">The index.</param>
+/// <param name="batch">The records.</param>
+/// <param name="revision">The new revision.</param>
+/// <param name="share">This cluster's share, or null for a journal on one cluster.</param>
+internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share)
 {
     /// <summary>A record takes at least this many offsets. That limits the entries that a reader must sort for one epoch.</summary>
     private const int MinOffsetsPerRecord = 16;
@@ -36,6 +40,8 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     /// <inheritdoc cref="DeleteBatch.Apply"/>
     public WriteOutcome Apply()
     {
+        var isRestored = share is not null && share.RaftId != batch.ClusterId;
+        if (batch.ShareId != share?.Id || isRestored) return new(ShareGuard.Misrouted);
         CompareHeads();
         if (_accepted.Count > 0) Store();
         return new(null, new(_refused.Length, _refused), HasChanged: _accepted.Count > 0);
@@ -54,21 +60,17 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
         AppendRecord[] sorted = [.. batch.Records];
         Array.Sort(sorted, CompareIdsAndPlaces);
         long? head = null;
+        var result = AppendResult.Stored;
         for (var i = 0; i < sorted.Length; i++)
         {
             var record = sorted[i];
             var isFirst = i == 0 || CompareIds(sorted[i - 1], record) != 0;
             if (isFirst) head = ReadHead(record.Id);
-            var leavesHole = batch.IsStrict && (head ?? 0) < record.KnownHighest;
-            if (head > record.KnownHighest || leavesHole)
-            {
-                _refused[record.Number] = 1;
 
-                // The later records of an id build on the refused one.
-                head = long.MaxValue;
-                continue;
-            }
-
+            // The later records of an id build on a refused one.
+            if (isFirst || result == AppendResult.Stored) result = Judge(record, head);
+            _refused[record.Number] = (byte)result;
+            if (result != AppendResult.Stored) continue;
             Invariant.Check(record.LastSequenceNr > record.KnownHighest, "a record that was read must advance its head");
             if (head is null) _withNewIds.Add(record);
             head = record.LastSequenceNr;
@@ -76,6 +78,19 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             if (isFirst) _lastOfEachId.Add(record);
             else _lastOfEachId[^1] = record;
         }
+    }
+
+    private AppendResult Judge(AppendRecord record, long? head)
+    {
+        if (share is not null)
+        {
+            var slice = Slices.Of(record.Id);
+            if (!share.Owns(slice)) return AppendResult.OtherCluster;
+            if (head is null && share.Inherits(slice)) return record.Continues ? AppendResult.Stored : AppendResult.EarlierHead;
+        }
+
+        var leavesHole = batch.IsStrict && (head ?? 0) < record.KnownHighest;
+        return head > record.KnownHighest || leavesHole ? AppendResult.Conflict : AppendResult.Stored;
     }
 
     /// <summary>A damaged head refuses only its own id.</summary>
@@ -225,7 +240,9 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             var reader = new PackedReader(default, record.Value.Span);
             reader.Number();
             var text = record.Id.IsHashed ? reader.Bytes() : record.Id.Span[1..];
-            Put(_keys.Write(_key, 'n', record.Id.Span), _value.Reset().Bytes(text));
+            _value.Reset().Bytes(text);
+            if (record.Continues && record.KnownHighest > 0) _value.Number(record.KnownHighest);
+            Put(_keys.Write(_key, 'n', record.Id.Span), _value);
         }
     }
 

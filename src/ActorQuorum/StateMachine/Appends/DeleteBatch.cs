@@ -53,10 +53,14 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     public byte[] GetKey(DeletedEntry entry) =>
         [.. Keys.WriteIndexKey(stackalloc byte[PersistenceKeys.MaxKeyBytes], entry.Tag, entry.Epoch, Id, entry.LastSequenceNr)];
 
+    /// <param name="index">The index.</param>
+    /// <param name="revision">The new revision.</param>
+    /// <param name="renames">Whether a shared key that names a deleted entry gets another name. An erased id must not stay in it.</param>
     /// <exception cref="InvalidDataException">A stored value is damaged. All are read before the first change.</exception>
-    public WriteOutcome Apply(IKeyIndex index, long revision)
+    public WriteOutcome Apply(IKeyIndex index, long revision, bool renames)
     {
         OrderedDictionary<KeyVersion, List<IndexEntry>> changes = new(KeyVersion.Identity);
+        Dictionary<KeyVersion, DeletedEntry> misnamed = new(KeyVersion.Identity);
         foreach (var entry in Entries)
         {
             if (entry.Tag.Span.IsEmpty && index.TryFind(Keys.Record(Id, entry.LastSequenceNr).Span, out var record))
@@ -69,15 +73,24 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
             {
                 var rest = changes.GetValueOrDefault(shared) ?? SharedEntry.Decode(shared.Key, shared.Value, entry.Epoch, entry.Revision);
                 var removed = rest.RemoveAll(other => other.Names(Id, entry.LastSequenceNr));
-                if (removed > 0) changes[shared] = rest;
+                if (renames && shared.HasKey(GetSharedKey(entry, Id, entry.LastSequenceNr))) misnamed[shared] = entry;
+                if (removed > 0 || misnamed.ContainsKey(shared)) changes[shared] = rest;
             }
         }
 
         var scratch = new PackedWriter();
         foreach (var (version, rest) in changes)
         {
-            if (rest.Count == 0) index.Delete(version, revision);
-            else index.Put(version.Key, SharedEntry.Encode(CollectionsMarshal.AsSpan(rest), scratch), revision);
+            if (rest.Count == 0)
+            {
+                index.Delete(version, revision);
+                continue;
+            }
+
+            var value = SharedEntry.Encode(CollectionsMarshal.AsSpan(rest), scratch);
+            if (misnamed.TryGetValue(version, out var entry))
+                index.Rename(version, GetSharedKey(entry, rest[^1].Id, rest[^1].LastSequenceNr), value, revision);
+            else index.Put(version.Key, value, revision);
         }
 
         return new(null, HasChanged: changes.Count > 0);
@@ -85,6 +98,9 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
 
     private static DeletedEntry ReadEntry(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
         new(Tag: new(reader.Bytes(request)), Epoch: (int)reader.Number(), Revision: reader.Number(), LastSequenceNr: reader.Number());
+
+    private byte[] GetSharedKey(DeletedEntry entry, KeyName id, long lastSequenceNr) =>
+        SharedEntry.GetKey(Keys.Index(entry.Tag), entry.Epoch, entry.Revision, id, lastSequenceNr);
 
     private KeyVersion? FindShared(IKeyIndex index, DeletedEntry entry)
     {

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
@@ -12,27 +13,30 @@ internal static class JournalCommands
 {
     private const int DataLoss = 15;
 
-    public static bool Is(CommandKind kind) => kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents;
-
     /// <summary>Returns the journal that a request reads and writes, or null if the request is malformed.</summary>
     public static PersistenceKeys? ReadKeys(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.Append => AppendBatch.Read(request)?.Keys,
         CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Keys,
+        CommandKind.MapJournal => MapChange.Read(request)?.Keys,
+        CommandKind.PurgeJournal => JournalPurge.Read(request)?.Keys,
         _ => RecordTrim.Read(request)?.Keys,
     };
 
     /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
-    public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision)
+    public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision, int level)
     {
-        Invariant.Check(Is(kind), $"{kind} is not a command of a journal");
+        Invariant.Check(Command.IsForJournal(kind), $"{kind} is not a command of a journal");
+        var knowsClusters = level >= FeatureLevel.JournalClusters;
         var before = index.HasFiles ? index.Freeze() : null;
         try
         {
             var outcome = kind switch
             {
-                CommandKind.Append => Append(index, request, revision),
-                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision),
+                CommandKind.Append => Append(index, request, revision, knowsClusters),
+                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, renames: knowsClusters),
+                CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision),
+                CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
             return outcome ?? new(Refusal.MalformedMessage);
@@ -48,6 +52,10 @@ internal static class JournalCommands
         }
     }
 
-    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision) =>
-        AppendBatch.Read(request) is { } batch ? new AppendRun(index, batch, revision).Apply() : null;
+    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, bool knowsClusters)
+    {
+        if (AppendBatch.Read(request) is not { } batch) return null;
+        var share = knowsClusters ? JournalShare.Find(index, batch.Keys.Share.Span) : null;
+        return new AppendRun(index, batch, revision, share).Apply();
+    }
 }

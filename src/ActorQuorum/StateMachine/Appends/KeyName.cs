@@ -40,5 +40,9 @@ internal readonly struct KeyName
         return new(bytes.Length <= MaxPlainBytes ? (byte[])[(byte)bytes.Length, .. bytes] : [HashMarker, .. SHA256.HashData(bytes)]);
     }
 
+    /// <summary>Returns the name with which the rest of a key begins.</summary>
+    public static KeyName AtStartOf(ReadOnlyMemory<byte> rest) =>
+        new(rest[..(1 + (rest.Span[0] == HashMarker ? SHA256.HashSizeInBytes : rest.Span[0]))]);
+
     public static KeyName FromKey(ReadOnlySpan<byte> name) => new(name.ToArray());
 }

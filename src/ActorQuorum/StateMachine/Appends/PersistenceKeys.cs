@@ -11,6 +11,7 @@ internal sealed class PersistenceKeys
 {
     public const string NameRule = "use 1 to 64 letters, digits, dots, hyphens and underscores";
     public const int MaxKeyBytes = 240;
+    public const char ShareLetter = 'x';
 
     private const int MaxNameLength = 64;
 
@@ -40,6 +41,15 @@ internal sealed class PersistenceKeys
 
     /// <summary>The key that every write of events changes.</summary>
     public ByteString LastWrite { get; }
+
+    /// <summary>The key of the <see cref="JournalShare"/>. It follows <see cref="LastWrite"/>. One cluster alone has none.</summary>
+    public ByteString Share => field ??= Key(ShareLetter);
+
+    /// <summary>The key of the <see cref="JournalMap"/>. It is the last key of the journal.</summary>
+    public ByteString Map => field ??= Key('y');
+
+    /// <summary>All keys except <see cref="Share"/> and <see cref="Map"/>.</summary>
+    public KeyInterval Data => new(_root, Share.Memory);
 
     /// <summary>The prefix of the index of all events.</summary>
     public ByteString AllIndex { get; }

@@ -65,6 +65,15 @@ internal static class SharedEntry
         return reader.IsAtEnd && entries.Count > 0 ? entries : throw reader.Damaged();
     }
 
+    /// <summary>Returns the entry that an index key is named after, without its offset. A shared key may no longer have it.</summary>
+    public static IndexEntry ReadName(ByteString index, KeyValue stored)
+    {
+        var start = index.Length + sizeof(int);
+        if (stored.Key[start] == Marker) start += 1 + sizeof(long);
+        var id = new KeyName(stored.Key.Memory[start..^sizeof(long)]);
+        return new(id, PersistenceKeys.GetSequenceNr(stored.Key), LastOffset: 0, stored.CreateRevision);
+    }
+
     /// <summary>Returns the entries of an index key, whether it is shared or not.</summary>
     public static List<IndexEntry> Read(ByteString index, KeyValue stored)
     {

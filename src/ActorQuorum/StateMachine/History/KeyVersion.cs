@@ -76,9 +76,10 @@ internal sealed class KeyVersion : StoredValue
 
     public static KeyVersion Put(
         byte[] key, KeyVersion? older, long revision, ReadOnlyMemory<byte> value, long lease = 0, long minVersion = 0,
-        bool sharesArray = false)
+        bool sharesArray = false, long createdAt = 0)
     {
-        var (createRevision, version) = older is { IsLive: true } ? (older.CreateRevision, older.Version + 1) : (revision, 1);
+        if (createdAt == 0) createdAt = revision;
+        var (createRevision, version) = older is { IsLive: true } ? (older.CreateRevision, older.Version + 1) : (createdAt, 1);
         return TakeUnused().Initialize(key, revision, createRevision, Math.Max(minVersion, version), value, lease, older, sharesArray);
     }
 

@@ -67,6 +67,9 @@ internal interface IKeyIndex : IKeyReader
     /// <summary>Puts a key, and raises its <see cref="KeyVersion.Version"/> to at least the given one.</summary>
     void PutVersion(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long version);
 
+    /// <summary>Deletes a key, and puts one that keeps its <see cref="KeyVersion.CreateRevision"/>. If this throws, revert.</summary>
+    void Rename(KeyVersion current, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision);
+
     /// <summary>Adds a version with the value of the newest one, without reading that value.</summary>
     void KeepValue(KeyVersion current, long revision, long lease);
 

@@ -187,6 +187,12 @@ internal sealed class KeyIndex : IKeyIndex
     public void PutVersion(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long version) =>
         Apply(new(key, revision, _edition, Older) { Value = value, MinVersion = version });
 
+    public void Rename(KeyVersion current, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision)
+    {
+        Delete(current, revision);
+        Apply(new(key, revision, _edition, Older) { Value = value, MinVersion = current.Version + 1, CreatedAt = current.CreateRevision });
+    }
+
     public void KeepValue(KeyVersion current, long revision, long lease) => Apply(Sizes.BelongsOnDisk(current)
         ? new(current.Key, revision, _edition, Older) { KeepsValue = true, Lease = lease, Previous = current }
         : new(current.Key, revision, _edition, Older) { Value = current.Value, Lease = lease, Previous = current });

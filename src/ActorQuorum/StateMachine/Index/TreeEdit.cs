@@ -35,6 +35,9 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
 
     public long MinVersion { get; init; }
 
+    /// <summary>The create revision of a new key, if it is not this revision.</summary>
+    public long CreatedAt { get; init; }
+
     public bool IsDelete { get; init; }
 
     public bool KeepsValue { get; init; }
@@ -184,7 +187,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
 
         if (IsDelete) Added = KeyVersion.Tombstone(storedKey, Previous!, revision);
         else if (KeepsValue) Added = KeyVersion.KeepValue(Previous!, revision, Lease);
-        else Added = KeyVersion.Put(storedKey, Previous, revision, Value, Lease, MinVersion, SharesArray);
+        else Added = KeyVersion.Put(storedKey, Previous, revision, Value, Lease, MinVersion, SharesArray, CreatedAt);
         if (inTree is null && Previous is not null) Added.Cover(Previous);
         return Count(Added, inTree);
     }

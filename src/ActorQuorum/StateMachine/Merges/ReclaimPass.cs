@@ -36,6 +36,9 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
     /// <summary>Whether the disk is so full that even a little garbage is worth copying a file.</summary>
     public bool IsUrgent { get; init; }
 
+    /// <summary>The files up to this number are emptied even if they have no garbage.</summary>
+    public int EmptiesUpTo { get; init; }
+
     public bool IsFinished { get; private set; }
 
     public int RetiredFiles { get; private set; }
@@ -96,10 +99,14 @@ internal sealed class ReclaimPass(ValueStore values, long mergesBelowBytes)
         var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
         freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
         var roomBytes = Math.Min(limit, freeBytes / 2);
+
+        // A purge copies all values, and with index files each pass rewrites the index. So it takes fewer and larger passes.
+        if (EmptiesUpTo > 0) roomBytes = Math.Max(roomBytes, freeBytes / 4);
         var isFirst = true;
         foreach (var file in _files.Values.OrderBy(GetUsedShare).ToList())
         {
-            var isWanted = GetUsedShare(file) <= (IsUrgent ? MaxUsedShareIfUrgent : MaxUsedShare) || file.SizeBytes < mergesBelowBytes;
+            var isWanted = GetUsedShare(file) <= (IsUrgent ? MaxUsedShareIfUrgent : MaxUsedShare) || file.SizeBytes < mergesBelowBytes
+                || file.Number <= EmptiesUpTo;
             var fits = _usedBytes[file.Number] <= (IsUrgent && isFirst ? freeBytes : roomBytes);
             if (!isWanted || !fits)
             {

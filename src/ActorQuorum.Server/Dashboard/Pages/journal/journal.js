@@ -8,7 +8,7 @@ import {preview, valueNode} from '../keys/values.js';
 import {repeat} from '../live.js';
 import {count, size} from '../units.js';
 import {takeName, toName, toText} from './format.js';
-import {journalRoot, measure, pageSize, readIds, readNames, readOfId, readOfTag} from './reads.js';
+import {hasMap, journalRoot, measure, pageSize, readIds, readNames, readOfId, readOfTag} from './reads.js';
 
 const periodSeconds = 2;
 const unixTicks = 621355968000000000n;
@@ -22,12 +22,14 @@ export function open(page, parameters) {
   const [prefix, id, tag] = [parameters.get('prefix') ?? 'actorquorum', parameters.get('id'), parameters.get('tag')];
   const root = `${journalRoot}${encodeURIComponent(prefix)}/`;
   const problem = element('p', {class: 'card error', role: 'alert', hidden: true});
+  const partial = element('p', {class: 'card content', hidden: true},
+    'This journal has several clusters. The page shows only what this one stores. The command aq journal shows all of it.');
   const [others, tags, ids, events, sizes] = ['p', 'p', 'div', 'div', 'span'].map(name => element(name, null));
   const title = id !== null ? ['Events of ', element('bdi', null, id)] : tag ? ['Events tagged ', element('bdi', null, tag)] : 'All events';
   /** @type {import('./reads.js').Place | null} */
   let before = null;
   let [idsAfter, shownRevision, turns] = ['', '', new AbortController()];
-  fill(page, element('section', {class: 'card content'}, createSearch(), others, tags), problem,
+  fill(page, element('section', {class: 'card content'}, createSearch(), others, tags), problem, partial,
     element('section', {class: 'card content', hidden: id !== null || tag !== null}, element('h2', null, 'Persistence ids'), ids),
     element('section', {class: 'card content'}, element('h2', null, title),
       !tag && element('p', null, element('button', {onclick: () => showSizes().catch(showProblem)}, 'Measure the size'), ' ', sizes),
@@ -50,6 +52,7 @@ export function open(page, parameters) {
 
       // New events would move the one that the user is reading.
       if (!shownRevision || (revision !== shownRevision && !before && !events.querySelector('details[open]'))) {
+        partial.hidden = !await hasMap(root, signal);
         if (id === null && !tag) showIds(await readIds(root, idsAfter, signal));
         showEvents(id !== null
           ? await readOfId(root, await getName(), before, signal)

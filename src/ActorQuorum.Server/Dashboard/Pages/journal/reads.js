@@ -24,12 +24,23 @@ const pageBytes = 1 << 20;
  * @returns {Promise<Entry[]>}
  */
 async function readRange(start, end, options, signal) {
-  const {kvs = []} = await ask('v3/kv/range', {key: btoa(start), range_end: btoa(end), serializable: true, ...options}, signal);
+  // In a journal with several clusters, only this revision may read a head. It also means the newest state.
+  const request = {key: btoa(start), range_end: btoa(end), serializable: true, revision: -1, ...options};
+  const {kvs = []} = await ask('v3/kv/range', request, signal);
   return kvs.map((/** @type {Record<string, string>} */ found) =>
     ({key: atob(found.key), value: atob(found.value ?? ''), created: BigInt(found.create_revision)}));
 }
 
 const counting = (/** @type {string} */ start, end = prefixEnd(start)) => ({key: btoa(start), range_end: btoa(end), count_only: true});
+
+/**
+ * Says whether the journal has a map, and so can have events on other clusters.
+ * @param {string} root
+ * @param {AbortSignal} signal
+ */
+export async function hasMap(root, signal) {
+  return (await readRange(`${root}x`, '', {keys_only: true}, signal)).length > 0;
+}
 
 /**
  * Lists the first different names below a prefix, with one read for each.

@@ -1,24 +1,23 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Client;
-using ActorQuorum.Cli.Commands.Options;
+using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Stores;
 
-namespace ActorQuorum.Cli.Commands.Data;
+namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary><c>journal</c>: reads the events of Akka.Persistence. It changes nothing.</summary>
+/// <summary><c>journal</c>, with the commands that read the events of Akka.Persistence.</summary>
 internal static class JournalCommand
 {
-    private const string DefaultPrefix = "actorquorum";
-
     public static Command Build() => new DocumentedCommand(
-        "journal", "Shows the events of Akka.Persistence.", "aq journal list", "aq journal show alice", "aq journal sizes")
+        "journal", "Shows, erases and imports the events of Akka.Persistence, and adds clusters for them.",
+        "aq journal list", "aq journal show alice", "aq journal sizes")
     {
-        BuildList(), BuildShow(), BuildSizes(), BuildExport(),
+        BuildList(), BuildShow(), BuildSizes(), BuildExport(), JournalRepairCommands.BuildImport(), JournalRepairCommands.BuildErase(),
+        JournalClusterCommands.BuildClusters(), JournalClusterCommands.BuildGrow(), JournalClusterCommands.BuildAccept(),
     };
 
     private static DocumentedCommand BuildList() => WithAction(
@@ -108,56 +107,16 @@ internal static class JournalCommand
 
     private static Argument<string?> IdArgument() => new("id") { Description = "A persistence id.", Arity = ArgumentArity.ZeroOrOne };
 
-    private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, Journal, Task> run)
+    private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, Journal, Task> run) =>
+        new JournalOptions(format) { NotesEmptyJournal = true }
+            .Attach(command, (parsed, open) => run(parsed, new(open.Router, open.Format)));
+
+    private sealed record Journal(JournalRouter Router, OutputFormat Format)
     {
-        var client = new ClientOptions(format);
-        var prefix = new Option<string?>("--key-prefix") { Description = $"The journal [default: {DefaultPrefix}].", HelpName = "NAME" };
-        command.Add(prefix);
-        client.AddTo(command);
-        command.SetAction(async (parsed, cancellationToken) =>
-        {
-            var name = parsed.GetValue(prefix) ?? DefaultPrefix;
-            if (!PersistenceKeys.IsName(name))
-                throw new CommandFailedException(ExitCode.Usage, $"--key-prefix: {PersistenceKeys.NameRule}.");
-            using var etcd = client.Connect(parsed);
-            var journal = new Journal(new RequestQueue().Open(etcd.Store(), isUrgent: false), new(name), client.Format(parsed));
-            try
-            {
-                var isEmpty = await journal.Reader.FindFirstAsync(journal.Keys.All, cancellationToken) is null;
-                if (isEmpty) ErrorLine.Write($"The journal '{name}' is empty.{await NameOthersAsync(journal.Reader)}");
-                await run(parsed, journal);
-                return ExitCode.Ok;
-            }
-            catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException)
-            {
-                var code = e is QuorumException failure && StoreReader.IsTemporary(failure) ? ExitCode.NoQuorum : ExitCode.Failed;
-                throw new CommandFailedException(code, e.Message == EtcdClient.NoUserMessage ? EtcdClient.NoUserAdvice : e.Message, e);
-            }
-        });
-        return command;
-    }
+        public SlicedBrowser Browser => new(Router);
 
-    private static async Task<string> NameOthersAsync(StoreReader reader)
-    {
-        try
-        {
-            var others = await JournalBrowser.ListJournalsAsync(reader).Take(20).ToListAsync();
-            return others.Count == 0 ? "" : $" Pass --key-prefix to choose another one: {string.Join(", ", others)}.";
-        }
-        catch (QuorumException)
-        {
-            // The user may read only this journal.
-            return "";
-        }
-    }
-
-    private sealed record Journal(QuorumStore Store, PersistenceKeys Keys, OutputFormat Format)
-    {
-        public StoreReader Reader => new(Store);
-
-        public JournalBrowser Browser => new(Reader, Keys);
-
-        public JournalQueries Query(bool isLive) => new(Store, Keys, isLive);
+        /// <summary>An operator must be able to see and to export what is left of an id.</summary>
+        public SlicedQueries Query(bool isLive) => new(Router, isLive) { ToleratesHoles = true };
     }
 
     /// <summary>The options that choose events.</summary>
@@ -167,7 +126,7 @@ internal static class JournalCommand
         private readonly Option<string?> _tag = new("--tag") { Description = "Only the events with this tag." };
         private readonly Option<int?> _last = new("--last") { Description = "Begin with the last N events.", HelpName = "N" };
 
-        private readonly Option<long?> _after = new("--after")
+        private readonly Option<string?> _after = new("--after")
         {
             Description = "Begin after this offset, or after this sequence number of the id.", HelpName = "N",
         };
@@ -180,10 +139,14 @@ internal static class JournalCommand
 
         public async Task<long> WriteAsync(ParseResult parsed, Journal journal, Stream stream, bool isLive, bool isExact)
         {
-            var (id, tag, after, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));
+            var (id, tag, start, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));
+            long? after = long.TryParse(start, CultureInfo.InvariantCulture, out var number) ? number : null;
+            var position = after is null && start is not null ? JournalPosition.Parse(start) : JournalPosition.After(after ?? 0);
             var mistake = id is not null && tag is not null ? "Pass an id or --tag, but not both."
-                : after is not null && last is not null ? "Pass --after or --last, but not both."
+                : start is not null && last is not null ? "Pass --after or --last, but not both."
                 : after < 0 || last < 0 ? "--after and --last cannot be negative."
+                : position is null || (id is not null && start is not null && after is null)
+                    ? "--after needs an offset that this command has printed, or a sequence number after an id."
                 : null;
             if (mistake is not null) throw new CommandFailedException(ExitCode.Usage, mistake);
             if (id is not null && (await journal.Browser.SummarizeAsync(id)).Highest is var highest)
@@ -197,7 +160,7 @@ internal static class JournalCommand
             var output = new EventOutput(stream, isExact ? OutputFormat.Json : journal.Format, hasOffsets: id is null, isExact);
             var pages = id is not null ? queries.ByPersistenceIdAsync(id, Math.Min(after ?? 0, long.MaxValue - 1) + 1, long.MaxValue)
                 : last is { } wanted ? queries.FromEndAsync(tag, wanted)
-                : queries.ByTagAsync(tag, after ?? 0);
+                : (queries with { Slices = position!.Slices }).ByTagAsync(tag, position);
             await foreach (var page in pages)
             {
                 foreach (var found in page)

@@ -1,0 +1,86 @@
+using System.Collections.Immutable;
+using Akka.Actor;
+using Akka.Persistence;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Journal;
+
+/// <summary>
+/// Answers the writes of a journal with several clusters. Akka's base class answers all actors in the order of their requests, so one
+/// cluster that is down would stop the actors of all others. This class keeps the order only for each actor. It runs in the journal.
+/// </summary>
+internal sealed class DirectReplies(IActorRef journal)
+{
+    private readonly Dictionary<IActorRef, Queue<Pending>> _pending = [];
+
+    /// <summary>Until then, the base class can still have answers for the same actors.</summary>
+    private bool _hasBaseFinished;
+
+    /// <summary>Returns an empty write for the base class. Its answer follows all others from there.</summary>
+    public WriteMessages CreateLastQueuedWrite() => new([], journal, actorInstanceId: 0);
+
+    /// <param name="request">The request.</param>
+    /// <param name="writing">Ends with the reason for each rejected atomic write, or with null.</param>
+    public void Add(WriteMessages request, Task<IImmutableList<Exception?>?> writing)
+    {
+        var writer = request.PersistentActor;
+        if (!_pending.TryGetValue(writer, out var queue)) queue = _pending[writer] = new(1);
+        queue.Enqueue(new(request, writing));
+        writing.ConfigureAwait(false).GetAwaiter().OnCompleted(() => journal.Tell(new Ended(writer), ActorRefs.NoSender));
+    }
+
+    public bool TryHandle(object message)
+    {
+        switch (message)
+        {
+            case Ended(var writer):
+                AnswerEnded(writer);
+                return true;
+            case WriteMessagesSuccessful or WriteMessagesFailed:
+                _hasBaseFinished = true;
+                foreach (var writer in _pending.Keys.ToList()) AnswerEnded(writer);
+                return true;
+            default:
+                return false;
+        }
+    }
+
+    private void AnswerEnded(IActorRef writer)
+    {
+        if (!_hasBaseFinished || !_pending.TryGetValue(writer, out var queue)) return;
+        while (queue.TryPeek(out var next) && next.Writing.IsCompleted) Answer(queue.Dequeue());
+        if (queue.Count == 0) _pending.Remove(writer);
+    }
+
+    private void Answer(Pending ended)
+    {
+        var (request, writing) = ended;
+        var writer = request.PersistentActor;
+        var failure = writing.IsCompletedSuccessfully ? null : writing.Exception?.InnerException ?? new OperationCanceledException();
+        var rejections = failure is null ? writing.Result : null;
+        var count = request.Messages.Count(next => next is AtomicWrite);
+        writer.Tell(failure is null ? WriteMessagesSuccessful.Instance : new WriteMessagesFailed(failure, count), journal);
+        var number = 0;
+        foreach (var envelope in request.Messages)
+        {
+            if (envelope is not AtomicWrite atomic)
+            {
+                writer.Tell(new LoopMessageSuccess(envelope.Payload, request.ActorInstanceId), envelope.Sender);
+                continue;
+            }
+
+            var rejection = rejections?[number++];
+            foreach (var next in (IEnumerable<IPersistentRepresentation>)atomic.Payload)
+                writer.Tell(CreateAnswer(next, failure, rejection, request.ActorInstanceId), next.Sender);
+        }
+    }
+
+    private static object CreateAnswer(IPersistentRepresentation written, Exception? failure, Exception? rejection, int instance)
+    {
+        if (failure is not null) return new WriteMessageFailure(written, failure, instance);
+        return rejection is null ? new WriteMessageSuccess(written, instance) : new WriteMessageRejected(written, rejection, instance);
+    }
+
+    private sealed record Pending(WriteMessages Request, Task<IImmutableList<Exception?>?> Writing);
+
+    private sealed record Ended(IActorRef Writer) : INoSerializationVerificationNeeded;
+}

@@ -1,0 +1,121 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Client;
+using ActorQuorum.Journals.Slicing;
+using Akka.Actor;
+
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>Adds clusters to a journal, and erases persistence ids. Each method can be interrupted, and called again.</summary>
+public sealed class JournalAdmin
+{
+    private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly PluginStore _store;
+
+    /// <summary>The journal's router, and that of the snapshot store if it has another key prefix.</summary>
+    private readonly List<JournalRouter> _routers;
+
+    /// <summary>Manages the journal and the snapshot store of one instance of the plugins.</summary>
+    /// <param name="system">The actor system.</param>
+    /// <param name="identifier">The <see cref="QuorumPersistenceOptions.Identifier"/>.</param>
+    /// <exception cref="ArgumentException">The system has no such plugins.</exception>
+    public JournalAdmin(ActorSystem system, string identifier = PluginSettings.DefaultIdentifier)
+    {
+        ArgumentNullException.ThrowIfNull(system);
+        var config = system.Settings.Config;
+        if (!config.HasPath($"{PluginSettings.JournalSection}.{identifier}"))
+            throw new ArgumentException($"The system has no journal '{identifier}': call WithQuorumPersistence().", nameof(identifier));
+        _store = PluginStore.Of(system);
+        _routers =
+        [
+            .. new[] { PluginSettings.JournalSection, PluginSettings.SnapshotSection }
+                .Where(section => config.HasPath($"{section}.{identifier}"))
+                .Select(section => new PluginSettings(config.GetConfig($"{section}.{identifier}"), section).KeyPrefix)
+                .Distinct().Select(_store.GetRouter),
+        ];
+    }
+
+    /// <summary>Returns the journal's clusters, and whether each can serve it. It waits up to 5 s for a cluster.</summary>
+    /// <param name="cancellationToken">Stops the wait.</param>
+    /// <returns>The clusters, in the order in which they were added.</returns>
+    /// <exception cref="QuorumException">No cluster has told the map.</exception>
+    public async Task<IReadOnlyList<JournalClusterStatus>> GetClustersAsync(CancellationToken cancellationToken = default) =>
+        await JournalSurvey.RunAsync(_routers[0], s_surveyTimeout, cancellationToken).ConfigureAwait(false);
+
+    /// <summary>
+    /// Gives a further cluster its share of the slices, while the actors run. Stored events stay where they are. If the journal has a
+    /// cluster of this name, the call only finishes the moves to it. So each process can make it at its start.
+    /// </summary>
+    /// <param name="name">The cluster's name. Without endpoints, every program must name it in its <see cref="JournalClusters"/>.</param>
+    /// <param name="endpoints">The cluster's client addresses, such as <c>10.0.1.1:2391,10.0.1.2:2391</c>, or null.</param>
+    /// <param name="relieves">A cluster that hands over all its slices, for example because it is full. Null takes some from all.</param>
+    /// <param name="cancellationToken">Stops the work.</param>
+    /// <returns>The journal's clusters.</returns>
+    /// <exception cref="QuorumException">A cluster does not answer, or the new one is in use already.</exception>
+    public async Task<IReadOnlyList<JournalClusterStatus>> AddClusterAsync(
+        string name, string? endpoints = null, string? relieves = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+
+        // The constructor checks the addresses, and does not connect.
+        if (endpoints is not null) new QuorumClient(endpoints).Dispose();
+        foreach (var router in _routers)
+        {
+            var adding = new JournalGrowth(router).AddAsync(name, endpoints ?? "", relieves, cancellationToken);
+            await ExplainAsync(adding, "add the cluster", name).ConfigureAwait(false);
+        }
+
+        return JournalSurvey.Describe(_routers[0].Current!);
+    }
+
+    /// <summary>Lets a restored or replaced cluster serve its slices again, without the events that it has lost.</summary>
+    /// <param name="name">The cluster's name.</param>
+    /// <param name="cancellationToken">Stops the work.</param>
+    /// <returns>A task that ends when the cluster serves.</returns>
+    /// <exception cref="QuorumException">A cluster does not answer, or is not the one that its name means.</exception>
+    public async Task AcceptClusterAsync(string name, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        foreach (var router in _routers)
+        {
+            var tolerant = new JournalRouter(_store.Links, router.Keys) { ToleratesEmptyFirst = true };
+            if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
+            var accepting = new JournalGrowth(tolerant).AcceptAsync(name, endpoints: null, cancellationToken);
+            await ExplainAsync(accepting, "accept the cluster", name).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Removes a persistence id with its events, snapshots and index entries. Stop its actor first.</summary>
+    /// <param name="persistenceId">The persistence id. It can begin again at sequence number 1 afterwards.</param>
+    /// <param name="waitForFiles">
+    /// Whether to wait until the bytes have left the files of every member. Each member rewrites all its files for that, and the call
+    /// waits for members that are down. Calls that overlap share most of this work.
+    /// </param>
+    /// <param name="cancellationToken">Stops the work, or the wait.</param>
+    /// <returns>What was removed, and what remains.</returns>
+    /// <exception cref="QuorumException">A cluster does not answer, or the actor is still writing.</exception>
+    public async Task<ErasedId> EraseAsync(string persistenceId, bool waitForFiles = false, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(persistenceId);
+        var erasing = _routers.Select(router => new IdEraser(router, persistenceId).EraseAsync(waitForFiles, cancellationToken));
+        var results = await ExplainAsync(Task.WhenAll(erasing), "erase", persistenceId).ConfigureAwait(false);
+        return results.MaxBy(result => result.ErasedAt)! with
+        {
+            Events = results.Sum(result => result.Events),
+            Snapshots = results.Sum(result => result.Snapshots),
+            Clusters = [.. results.SelectMany(result => result.Clusters).Distinct()],
+        };
+    }
+
+    private static async Task<T> ExplainAsync<T>(Task<T> work, string action, string name)
+    {
+        try
+        {
+            return await work.ConfigureAwait(false);
+        }
+        catch (QuorumException e)
+        {
+            throw new QuorumException(e.Error, $"Cannot {action} '{name}': {e.Message.TrimEnd('.')}.", e);
+        }
+    }
+}

@@ -1,0 +1,73 @@
+using ActorQuorum.Journals;
+using Akka.Persistence.Query;
+
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>
+/// The offset of a query over several clusters, or over some slices. To store any offset of this journal, call <c>ToString</c>, and read
+/// it with <see cref="Parse"/>.
+/// </summary>
+#pragma warning disable CA1036 // Akka's offsets have no operators.
+public sealed class JournalOffset : Offset
+#pragma warning restore CA1036
+{
+    /// <summary>Creates an offset from its text. Serializers use this constructor.</summary>
+    /// <param name="text">The text.</param>
+    /// <exception cref="FormatException">The text is no offset.</exception>
+    public JournalOffset(string text)
+        : this(ParsePosition(text))
+    {
+    }
+
+    internal JournalOffset(JournalPosition position) => Position = position;
+
+    /// <summary>The offset as text, such as <c>0-1023:1:451903,451977</c>. Each cluster adds up to 20 characters.</summary>
+    public string Text => Position.ToString();
+
+    internal JournalPosition Position { get; }
+
+    /// <summary>Reads the text of any offset that a query of this journal has returned, also from the time of one cluster.</summary>
+    /// <param name="text">The text. Null or an empty text gives the start.</param>
+    /// <returns>The offset for a query.</returns>
+    /// <exception cref="FormatException">The text is no offset.</exception>
+    public static Offset Parse(string? text)
+    {
+        if (string.IsNullOrWhiteSpace(text)) return NoOffset();
+        var position = ParsePosition(text);
+        return text.Contains(':', StringComparison.Ordinal) ? new JournalOffset(position) : Sequence(position.GetOffset(0));
+    }
+
+    /// <summary>Compares two offsets of one query. An offset from the time of one cluster can be the other.</summary>
+    /// <param name="other">The other offset.</param>
+    /// <returns>A positive number if this offset is later, 0 for the same event, and otherwise a negative number.</returns>
+    public override int CompareTo(Offset? other)
+    {
+        var position = other switch
+        {
+            null or Akka.Persistence.Query.NoOffset => JournalPosition.Start,
+            Sequence sequence => JournalPosition.After(sequence.Value),
+            JournalOffset offset => offset.Position,
+            _ => throw new InvalidOperationException($"Cannot compare an offset of this journal to a {other.GetType()}."),
+        };
+        return Enumerable.Range(0, Math.Max(Position.Offsets.Length, position.Offsets.Length))
+            .Select(cluster => Position.GetOffset(cluster).CompareTo(position.GetOffset(cluster)))
+            .FirstOrDefault(order => order != 0);
+    }
+
+    /// <inheritdoc/>
+    public override bool Equals(object? obj) => obj is JournalOffset other && Text == other.Text;
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => Text.GetHashCode(StringComparison.Ordinal);
+
+    /// <summary>Returns <see cref="Text"/>.</summary>
+    /// <returns>The text.</returns>
+    public override string ToString() => Text;
+
+    private static JournalPosition ParsePosition(string text)
+    {
+        ArgumentNullException.ThrowIfNull(text);
+        return JournalPosition.Parse(text.Trim()) ?? throw new FormatException(
+            $"'{text[..Math.Min(text.Length, 100)]}' is not an offset of an ActorQuorum journal. Store what Offset.ToString() returns.");
+    }
+}

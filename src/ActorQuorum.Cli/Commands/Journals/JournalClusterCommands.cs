@@ -1,0 +1,95 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Cli.Commands.Journals;
+
+/// <summary><c>journal clusters</c>, <c>grow</c> and <c>accept</c>: a journal on several clusters.</summary>
+internal static class JournalClusterCommands
+{
+    public static DocumentedCommand BuildClusters()
+    {
+        var id = new Argument<string?>("id") { Description = "Show the clusters of this persistence id.", Arity = ArgumentArity.ZeroOrOne };
+        var command = new DocumentedCommand(
+            "clusters", "Lists the clusters of the journal with their slices. Exits with 1 if one cannot serve.",
+            "aq journal clusters", "aq journal clusters alice") { id };
+        return new JournalOptions(OutputFormat.Table) { IsTolerant = true }.Attach(command, async (parsed, journal) =>
+        {
+            var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
+            if (parsed.GetValue(id) is { } only)
+            {
+                var chain = journal.Router.Current!.GetChain(KeyName.Of(only)).Select(part => part.Name).ToList();
+                JournalOutput.PrintChain(only, chain, journal.Format);
+                clusters.RemoveAll(cluster => !chain.Contains(cluster.Name));
+            }
+            else
+            {
+                JournalOutput.Print(clusters, journal.Format);
+            }
+
+            if (clusters.Select(cluster => cluster.Problem?.Message).OfType<string>().ToList() is [_, ..] problems)
+                throw new CommandFailedException(ExitCode.Failed, string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
+        });
+    }
+
+    public static DocumentedCommand BuildGrow()
+    {
+        var name = new Argument<string>("name") { Description = "A name for the new cluster." };
+        var endpoints = new Argument<string>("endpoints") { Description = "Its client addresses, as the programs reach them." };
+        var relieves = new Option<string?>("--relieve")
+        {
+            Description = "Take all slices of this cluster, for example because it is full [default: some slices of each].",
+            HelpName = "NAME",
+        };
+        var command = new DocumentedCommand(
+            "grow", "Adds a running cluster to the journal, while the actors run. After an interruption, run it again.",
+            "aq journal grow second 10.0.1.1:2391,10.0.1.2:2391,10.0.1.3:2391", "aq journal grow third 10.0.2.1:2391 --relieve first")
+        {
+            Details = ["Stored events stay where they are. From now on, all programs need version 0.10, and queries return other offsets."],
+        };
+        command.Add(name);
+        command.Add(endpoints);
+        command.Add(relieves);
+        var options = new JournalOptions(OutputFormat.Table)
+        {
+            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstName and var added ? (added, List(parsed)) : null,
+        };
+        return options.Attach(command, async (parsed, journal) =>
+        {
+            var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
+            await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', List(parsed)), parsed.GetValue(relieves), default);
+            JournalOutput.Print(JournalSurvey.Describe(journal.Router.Current!), journal.Format);
+            ErrorLine.Write("Back up every cluster now. An earlier backup does not know the new one.");
+        });
+
+        string[] List(ParseResult parsed) => JournalOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
+    }
+
+    public static DocumentedCommand BuildAccept()
+    {
+        var name = new Argument<string>("name") { Description = "The cluster's name in the journal." };
+        var endpoints = new Argument<string?>("endpoints") { Description = "Its new client addresses.", Arity = ArgumentArity.ZeroOrOne };
+        var confirmation = new Confirmation();
+        var command = new DocumentedCommand(
+            "accept", "Lets a restored or replaced cluster serve the journal again, or records its new endpoints.",
+            "aq journal accept second", "aq journal accept second 10.0.3.1:2391 --yes") { name, endpoints, confirmation.Option };
+        var options = new JournalOptions(OutputFormat.Table)
+        {
+            IsTolerant = true, FindCluster = parsed => List(parsed) is { } list ? (parsed.GetRequiredValue(name), list) : null,
+        };
+        return options.Attach(command, async (parsed, journal) =>
+        {
+            confirmation.Require(
+                parsed, $"The journal will continue without the events that cluster '{parsed.GetRequiredValue(name)}' has lost. "
+                + "If that cluster replaces another one, the other must have stopped for good.");
+            var recorded = List(parsed) is { } list ? string.Join(',', list) : null;
+            await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
+            JournalOutput.Print(await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None), journal.Format);
+        });
+
+        string[]? List(ParseResult parsed) =>
+            parsed.GetValue(endpoints) is { } text ? JournalOptions.ParseEndpoints("the cluster", text) : null;
+    }
+}

@@ -1,0 +1,21 @@
+using System.CommandLine;
+
+namespace ActorQuorum.Cli.Invocation;
+
+/// <summary>Asks before a command destroys something, unless it has <c>--yes</c>.</summary>
+internal sealed class Confirmation
+{
+    public Option<bool> Option { get; } = new("--yes", "-y") { Description = "Do not ask for confirmation." };
+
+    /// <exception cref="CommandFailedException">The user did not confirm, or there is no terminal to ask.</exception>
+    public void Require(ParseResult parsed, string warning)
+    {
+        if (parsed.GetValue(Option)) return;
+        Console.WriteLine(warning);
+        if (Console.IsInputRedirected)
+            throw new CommandFailedException(ExitCode.Usage, "cannot ask for confirmation: use --yes. Nothing was changed.");
+        Console.Write("Continue? [y/N] ");
+        if (Console.ReadLine()?.Trim() is not ("y" or "Y" or "yes"))
+            throw new CommandFailedException(ExitCode.Failed, "not confirmed. Nothing was changed.");
+    }
+}

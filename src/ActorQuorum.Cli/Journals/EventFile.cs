@@ -1,0 +1,98 @@
+using System.Globalization;
+using System.Text.Json;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Journals;
+
+namespace ActorQuorum.Cli.Journals;
+
+internal sealed record EventLine(int Number, string PersistenceId, StoredEvent Event);
+
+/// <summary>Reads the JSON lines that <see cref="EventOutput"/> writes.</summary>
+internal static class EventFile
+{
+    /// <summary>The largest event has 63 MiB, and a line can have it twice.</summary>
+    private const int MaxLineBytes = 256 << 20;
+
+    private const int MaxTags = 4000;
+
+    /// <summary>A payload can have 64 levels, and lies one below the top.</summary>
+    private static readonly JsonDocumentOptions s_options = new() { MaxDepth = 65 };
+
+    /// <exception cref="CommandFailedException">The file cannot be read, or a line is no event.</exception>
+    public static IEnumerable<EventLine> Read(string path)
+    {
+        using var input = TextInput.OpenLines("events", path, MaxLineBytes);
+        while (input.ReadLine() is { } line)
+        {
+            if (!string.IsNullOrWhiteSpace(line)) yield return Parse(path, input.LineNumber, line);
+        }
+    }
+
+    public static CommandFailedException Invalid(string path, int line, string problem) =>
+        new(ExitCode.Usage, $"{path}, line {line}: {problem}. Nothing was imported.");
+
+    private static EventLine Parse(string path, int number, string line)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(line, s_options);
+            var json = document.RootElement;
+            if (json.ValueKind != JsonValueKind.Object)
+                throw new FormatException("this is not an object. Use a file from `aq journal export`");
+            if (json.TryGetProperty("error", out _)) throw new FormatException("this event was damaged. Repair the line, or remove it");
+            var sequenceNr = Get(json, "sequence_nr", "a whole number", value => value.GetInt64());
+            if (sequenceNr < 1) throw new FormatException("\"sequence_nr\" must be at least 1");
+            var payload = new Payload(
+                Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
+            var timestamp = Get(json, "timestamp", "a time such as 2026-01-31T12:00:00Z", value => ParseTime(ToText(value)));
+            var tags = Get(json, "tags", "a list of texts", value => value.EnumerateArray().Select(ToText).Distinct().ToArray());
+            if (tags.Length > MaxTags) throw new FormatException($"an event can have {MaxTags} tags");
+            Array.Sort(tags, StringComparer.Ordinal);
+            var stored = new StoredEvent(sequenceNr, timestamp, GetText(json, "writer"), GetText(json, "manifest"), tags, payload);
+            return new(number, GetText(json, "persistence_id"), stored);
+        }
+        catch (JsonException e)
+        {
+            throw Invalid(path, number, $"this is not JSON at byte {e.BytePositionInLine + 1}. Each event must be on one line");
+        }
+        catch (FormatException e)
+        {
+            throw Invalid(path, number, e.Message);
+        }
+    }
+
+    private static T Get<T>(JsonElement json, string name, string wanted, Func<JsonElement, T> read)
+    {
+        try
+        {
+            return read(json.GetProperty(name));
+        }
+        catch (Exception e) when (e is KeyNotFoundException or InvalidOperationException or FormatException)
+        {
+            throw new FormatException($"\"{name}\" must be {wanted}", e);
+        }
+    }
+
+    private static string GetText(JsonElement json, string name) => Get(json, name, "a text", ToText);
+
+    private static string ToText(JsonElement value) => value.GetString() ?? throw new FormatException();
+
+    /// <summary>The export writes ticks for a timestamp that is no date.</summary>
+    private static long ParseTime(string text) => long.TryParse(text, CultureInfo.InvariantCulture, out var ticks)
+        ? ticks
+        : DateTimeOffset.Parse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal).UtcTicks;
+
+    /// <summary>Somebody who repairs an event may edit only one of its two forms.</summary>
+    private static byte[] GetPayload(JsonElement json)
+    {
+        var isReadable = json.TryGetProperty("payload", out var readable);
+        if (isReadable && !json.TryGetProperty("payload_base64", out _)) return System.Text.Encoding.UTF8.GetBytes(readable.GetRawText());
+        var exact = Get(json, "payload_base64", "Base64", value => value.GetBytesFromBase64());
+        if (!isReadable) return exact;
+        using var stored = EventOutput.Compact(exact) is { } compact ? JsonDocument.Parse(compact) : null;
+        return stored is not null && JsonElement.DeepEquals(stored.RootElement, readable)
+            ? exact
+            : throw new FormatException("\"payload\" and \"payload_base64\" differ. Remove the one that is wrong");
+    }
+}

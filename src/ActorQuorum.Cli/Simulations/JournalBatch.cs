@@ -1,0 +1,33 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.TestKit.JournalClusters;
+
+namespace ActorQuorum.Cli.Simulations;
+
+/// <summary>Runs the seeds of a journal on several clusters, and prints the totals.</summary>
+internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
+{
+    private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(15);
+
+    private readonly List<JournalCounts> _counts = [];
+
+    /// <returns>The exit code.</returns>
+    public int Report()
+    {
+        Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) of a growing journal");
+        Console.WriteLine(
+            $"reached: {_counts.Sum(run => (long)run.Events)} events, {_counts.Sum(run => run.Moves)} moves, "
+            + $"{_counts.Sum(run => run.Interruptions)} interrupted additions, {_counts.Sum(run => run.Erasures)} erasures, "
+            + $"{_counts.Sum(run => run.Restores)} restores");
+        if (Failed is not { } failed) return ExitCode.Ok;
+        Console.WriteLine($"seed {failed.Seed} violated a guarantee of the journal: {failed.Reason}");
+        Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs journal");
+        return ExitCode.Failed;
+    }
+
+    protected override void Run(ulong seed)
+    {
+        var run = new JournalClustersRun(new() { Seed = seed, Duration = s_duration, Trace = trace });
+        run.Execute();
+        lock (Gate) _counts.Add(run.Counts);
+    }
+}

@@ -1,0 +1,35 @@
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>The errors for a cluster that is not what the map or the setup says.</summary>
+internal static class ClusterErrors
+{
+    public static QuorumException NoShare(JournalPart part) => Refuse(
+        part, $"has no share of the journal '{part.Keys.Prefix}'. It is another cluster, or was emptied, or was restored from a time "
+        + $"before it joined. Check its endpoints. To continue without what it has lost, run {Accept(part)}");
+
+    public static QuorumException OtherJournal(JournalPart part) =>
+        Refuse(part, $"belongs to another journal with the key prefix '{part.Keys.Prefix}'. Check its endpoints");
+
+    public static QuorumException Swapped(JournalPart part, JournalMap map, JournalShare found) => Refuse(
+        part, map.Find(found.Id) is >= 0 and var other
+            ? $"is swapped: its endpoints lead to cluster '{map.Clusters[other].Name}'. Correct the setup"
+            : "is swapped: its endpoints lead to a cluster that was never added. Correct the setup");
+
+    public static QuorumException Restored(JournalPart part) => Refuse(
+        part, $"was restored, recovered or copied, and can lack events. "
+        + $"Make sure that the former cluster has stopped, and run {Accept(part)}");
+
+    public static QuorumException ForeignData(JournalPart part) => Refuse(
+        part, $"has data with the key prefix '{part.Keys.Prefix}', but is no part of this journal. "
+        + "Check that the clusters are not swapped");
+
+    public static QuorumException Hole(JournalPart part, long from, long to) => Refuse(
+        part, $"lacks the events {from} to {to}, which later ones build on. It was restored, or an erasure was interrupted. "
+        + "Erase the id, and import the events that it should have");
+
+    private static string Accept(JournalPart part) => $"`aq journal accept {part.Name}`";
+
+    private static QuorumException Refuse(JournalPart part, string problem) => new(QuorumError.Refused, $"cluster '{part.Name}' {problem}");
+}

@@ -1,0 +1,160 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>Removes a persistence id from all clusters. After an interruption, it can run again.</summary>
+internal sealed class IdEraser(JournalRouter router, string persistenceId)
+{
+    private const int FirstPageKeys = 32;
+
+    private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(500);
+
+    private readonly KeyName _id = KeyName.Of(persistenceId);
+    private readonly PersistenceKeys _keys = router.Keys;
+    private long _events;
+    private long _snapshots;
+
+    /// <summary>Gets a cluster's name and the members that it waits for, whenever those change.</summary>
+    public Action<string, IReadOnlyList<string>>? OnWaiting { get; init; }
+
+    /// <param name="waitsForFiles">Whether to wait until no member has the bytes in its files.</param>
+    /// <param name="cancellationToken">Stops the work.</param>
+    public async Task<ErasedId> EraseAsync(bool waitsForFiles, CancellationToken cancellationToken)
+    {
+        var chain = await router.RunAsync(view => EraseAsync(view, waitsForFiles, cancellationToken), cancellationToken).AnyContext();
+        var erasedAt = Scheduler.Time.GetUtcNow();
+        if (waitsForFiles) await Task.WhenAll(chain.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
+        return new()
+        {
+            Events = _events, Snapshots = _snapshots, Clusters = [.. chain.Select(part => part.Name)], ErasedAt = erasedAt,
+            HasLeftFiles = waitsForFiles,
+        };
+    }
+
+    private static QuorumException IsRunning(string change) =>
+        new(QuorumError.Refused, $"its actor has {change} meanwhile. Stop the actor, and erase it again");
+
+    /// <summary>The oldest cluster goes first. After an interruption, a recovery then fails, and does not return an old state.</summary>
+    private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
+    {
+        var chain = view.GetChain(_id).Reverse().ToList();
+        foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
+        foreach (var part in chain) await EraseAsync(part, searchesIndexes, cancellationToken).AnyContext();
+        await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
+        return chain;
+    }
+
+    private async Task PurgeAsync(JournalPart part, CancellationToken cancellationToken)
+    {
+        var revision = 0L;
+        List<string> reported = [];
+        while (true)
+        {
+            try
+            {
+                if (revision == 0) revision = JournalPurge.ReadRevision((await SendAsync().AnyContext()).Span);
+                var unfinished = JournalPurge.ReadReport((await SendAsync().AnyContext()).Span);
+                if (unfinished.Count == 0) return;
+                if (!unfinished.SequenceEqual(reported)) OnWaiting?.Invoke(part.Name, unfinished);
+                reported = unfinished;
+            }
+            catch (QuorumException e) when (StoreReader.IsTemporary(e) || e.Error == QuorumError.OutcomeUnknown)
+            {
+                // Both commands can be repeated.
+            }
+
+            await Task.Delay(s_pollPause, Scheduler.Time, cancellationToken).AnyContext();
+        }
+
+        async Task<ReadOnlyMemory<byte>> SendAsync() =>
+            await part.Unqueued.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(_keys, revision).Encode(), cancellationToken)
+                .AnyContext() ?? throw CommandSender.LacksClusters($"the id is erased, but its bytes stay, because cluster '{part.Name}'");
+    }
+
+    private async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
+    {
+        var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
+        await router.ConfirmAsync(view, part, found, cancellationToken).AnyContext();
+    }
+
+    private async Task EraseAsync(JournalPart part, bool searchesIndexes, CancellationToken cancellationToken)
+    {
+        var reader = new StoreReader(part.Other);
+        var deleter = new EventDeleter(part.Other, _keys);
+        var (head, revision) = await reader.GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+        await EraseSnapshotsAsync(part, cancellationToken).AnyContext();
+        var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
+        try
+        {
+            await deleter.DeleteAsync(_id, Head.Decode(head), cancellationToken).AnyContext();
+        }
+        catch (InvalidDataException)
+        {
+            // Only the indexes can tell the tags of a damaged record.
+            searchesIndexes = true;
+        }
+
+        if (searchesIndexes) await EraseEntriesAsync(reader, deleter, revision, cancellationToken).AnyContext();
+        var last = new TxnRequest
+        {
+            Compare = { Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0) },
+            Success = { Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)) },
+        };
+        _events += events;
+        if (!(await part.Other.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
+            throw IsRunning("stored more events");
+    }
+
+    private async Task EraseSnapshotsAsync(JournalPart part, CancellationToken cancellationToken)
+    {
+        var reader = new StoreReader(part.Other);
+        if ((await reader.GetAsync(_keys.Upload(_id), cancellationToken).AnyContext()).Entry is { } marker)
+            await DeleteAsync(marker, new PackedReader(marker).Id()).AnyContext();
+        var manifests = PersistenceKeys.WithPrefix(_keys.Key('s', _id.Span));
+        await foreach (var page in reader.ReadPagesAsync(manifests, 1, cancellationToken).AnyContext())
+        {
+            foreach (var manifest in page)
+            {
+                await DeleteAsync(manifest, SnapshotManifest.Decode(manifest).Upload).AnyContext();
+                _snapshots++;
+            }
+        }
+
+        async Task DeleteAsync(KeyValue stored, Guid? upload)
+        {
+            var txn = new TxnRequest { Compare = { Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) } };
+            if (upload is { } chunked) txn.Success.Add(Txn.Delete(_keys.Chunks(chunked)));
+            if (!(await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
+                throw IsRunning("changed a snapshot");
+        }
+    }
+
+    /// <summary>Reads all indexes for entries up to a revision that name the id. Deletes of version 0.9 have left some.</summary>
+    private async Task EraseEntriesAsync(StoreReader reader, EventDeleter deleter, long revision, CancellationToken cancellationToken)
+    {
+        foreach (var start in new[] { _keys.AllIndex, _keys.Key('t') })
+        {
+            var pages = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(start), FirstPageKeys, cancellationToken);
+            await foreach (var page in pages.AnyContext())
+            {
+                var found = page.Where(stored => stored.CreateRevision <= revision).SelectMany(FindEntries);
+                await deleter.FlushAsync(new(_keys, _id, [.. found]), cancellationToken).AnyContext();
+            }
+        }
+    }
+
+    private IEnumerable<DeletedEntry> FindEntries(KeyValue stored)
+    {
+        if (stored.Key.Span.IndexOf(_id.Span) < 0 && stored.Value.Span.IndexOf(_id.Span) < 0) return [];
+        var isTagged = !stored.Key.Span.StartsWith(_keys.AllIndex.Span);
+        var tag = isTagged ? KeyName.AtStartOf(stored.Key.Memory[_keys.AllIndex.Length..]) : default;
+        var index = _keys.Index(tag);
+        var epoch = PersistenceKeys.GetEpoch(index, stored.Key);
+        return SharedEntry.Read(index, stored).Append(SharedEntry.ReadName(index, stored))
+            .Where(entry => entry.Id.Span.SequenceEqual(_id.Span))
+            .Select(entry => new DeletedEntry(tag, epoch, entry.Revision, entry.LastSequenceNr));
+    }
+}

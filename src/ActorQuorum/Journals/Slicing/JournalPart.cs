@@ -1,0 +1,83 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>One cluster of a journal. The classes that work on a single cluster use its stores.</summary>
+internal sealed class JournalPart
+{
+    private readonly ClusterLinks _links;
+
+    /// <param name="links">The connections.</param>
+    /// <param name="keys">The journal.</param>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="isMapped">False for the only cluster of a journal without a map.</param>
+    /// <param name="onMisrouted">Finds out why the cluster has refused a request for its map.</param>
+    public JournalPart(
+        ClusterLinks links, PersistenceKeys keys, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted)
+    {
+        _links = links;
+        Keys = keys;
+        Cluster = cluster;
+        IsMapped = isMapped;
+        Urgent = Open(isUrgent: true);
+        Other = Open(isUrgent: false);
+        Unqueued = Open(isUrgent: null);
+
+        QuorumStore Open(bool? isUrgent) => new(new PartGateway(cluster.Name, isMapped, () => Connect(isUrgent), () => onMisrouted(this))
+        {
+            Outage = isMapped && isUrgent == true ? new(() => ReadShareAsync(Unqueued!, CancellationToken.None)) : null,
+        });
+    }
+
+    public PersistenceKeys Keys { get; }
+
+    public JournalCluster Cluster { get; }
+
+    public string Name => Cluster.Name;
+
+    public bool IsMapped { get; }
+
+    /// <summary>For writes and recoveries, during which an actor stands still.</summary>
+    public QuorumStore Urgent { get; }
+
+    public QuorumStore Other { get; }
+
+    /// <summary>For health checks and changes of the map, which must not wait behind a burst.</summary>
+    public QuorumStore Unqueued { get; }
+
+    public async Task<(RangeResponse Found, long Revision)> ReadShareAsync(QuorumStore store, CancellationToken cancellationToken) =>
+        await store.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
+
+    /// <summary>Returns the share in an answer, or null if the cluster has none.</summary>
+    public JournalShare? FindShare(RangeResponse found) => found.Kvs.FirstOrDefault(entry => entry.Key == Keys.Share) is { } stored
+        ? JournalShare.Decode(stored.Key.Span, stored.Value.Span)
+        : null;
+
+    public async Task<JournalMap?> ReadMapAsync(CancellationToken cancellationToken) =>
+        (await new StoreReader(Unqueued).GetAsync(Keys.Map, cancellationToken).AnyContext()).Entry is { } stored
+            ? JournalMap.Decode(stored.Key.Span, stored.Value.Span)
+            : null;
+
+    public async Task<bool> HasDataAsync(CancellationToken cancellationToken) =>
+        await new StoreReader(Unqueued).FindFirstAsync(Keys.Data, cancellationToken).AnyContext() is not null;
+
+    /// <summary>Returns the id of the Raft cluster that gave an answer.</summary>
+    public long GetRaftId(RangeResponse found) => (long)(found.Header?.ClusterId ?? Unqueued.Gateway.ClusterId);
+
+    /// <summary>Sends one step. Read the share to see its effect.</summary>
+    public async Task ChangeAsync(MapStep step, JournalMap map, CancellationToken cancellationToken)
+    {
+        var request = new MapChange(Keys, step, Cluster.Id, map).Encode();
+        if (await Unqueued.TrySendAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext() is null)
+            throw CommandSender.LacksClusters($"cluster '{Name}'");
+    }
+
+    private IStoreGateway Connect(bool? isUrgent)
+    {
+        var (store, queue) = _links.Get(Cluster);
+        return (isUrgent is { } urgent ? queue.Open(store, urgent) : store).Gateway;
+    }
+}

@@ -1,0 +1,36 @@
+using System.Collections.Immutable;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>One version of a journal's map, with the way to each cluster.</summary>
+/// <param name="map">Null for a journal on one cluster.</param>
+/// <param name="parts">The clusters, by their numbers.</param>
+#pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
+internal sealed class JournalView(JournalMap? map, ImmutableArray<JournalPart> parts)
+#pragma warning restore CA1001
+{
+    private readonly CancellationTokenSource _outdated = new();
+
+    public JournalMap? Map => map;
+
+    public ImmutableArray<JournalPart> Parts => parts;
+
+    public long Version => map?.Version ?? 0;
+
+    /// <summary>Is cancelled when the process has learned a newer map.</summary>
+    public CancellationToken Outdated => _outdated.Token;
+
+    public JournalPart GetOwner(KeyName id) => parts[map?.GetOwner(Slices.Of(id)) ?? 0];
+
+    /// <inheritdoc cref="JournalMap.GetChain"/>
+    public IReadOnlyList<JournalPart> GetChain(KeyName id) =>
+        map is null ? parts : [.. map.GetChain(Slices.Of(id)).Select(cluster => parts[cluster])];
+
+    /// <summary>Returns the numbers of the clusters that can have events of some slices.</summary>
+    public List<int> FindClusters(SliceRange slices) =>
+        map is null ? [0] : [.. Enumerable.Range(slices.First, slices.Last - slices.First + 1).SelectMany(map.GetChain).Distinct().Order()];
+
+    public Task EndAsync() => _outdated.SignalAsync();
+}

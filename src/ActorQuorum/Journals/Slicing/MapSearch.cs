@@ -1,0 +1,61 @@
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>
+/// Finds the map in the clusters that a setup names. One map is enough to start, so a cluster that is down delays nobody for long. But
+/// only all clusters together can tell that there is no map, because the first one may have been emptied.
+/// </summary>
+internal static class MapSearch
+{
+    /// <summary>How long the other clusters may take to contradict the first map that is found.</summary>
+    private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(1);
+
+    /// <summary>Returns null for a journal on one cluster.</summary>
+    /// <param name="parts">The named clusters.</param>
+    /// <param name="toleratesEmptyFirst">Whether the others' map counts if the first cluster has none.</param>
+    public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool toleratesEmptyFirst)
+    {
+        var reads = parts.ConvertAll(ReadAsync);
+        var waiting = reads.ToList();
+        while (waiting.Count > 0 && !reads.Exists(HasMap)) waiting.Remove(await Task.WhenAny(waiting).AnyContext());
+        await ((Task)Task.WhenAll(waiting)).WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        List<Answer> answers = [];
+        foreach (var read in reads.Where(read => read.IsCompleted)) answers.Add(await read.AnyContext());
+        if (answers.Find(answer => answer.Map is not null) is not { Map: { } map })
+        {
+            if (answers.Find(answer => answer.Failure is not null) is { Failure: { } failure }) throw failure;
+            return answers.Find(answer => answer.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Part) : null;
+        }
+
+        // The first cluster gets its map before the others, but its answer can be older than theirs.
+        if (answers.Find(answer => answer is { Part.Name: JournalMap.FirstName, Failure: null }) is { } first)
+        {
+            var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
+            map = own ?? (toleratesEmptyFirst ? map : throw ClusterErrors.NoShare(first.Part));
+        }
+
+        return answers.Find(answer => answer.Map is { } other && other.JournalId != map.JournalId) is { } foreign
+            ? throw ClusterErrors.OtherJournal(foreign.Part)
+            : answers.Select(answer => answer.Map ?? map).MaxBy(found => found.Version);
+
+        static bool HasMap(Task<Answer> read) => read is { IsCompletedSuccessfully: true, Result.Map: not null };
+    }
+
+    /// <summary>It looks for data first, because a cluster that is being added gets its map before any data.</summary>
+    private static async Task<Answer> ReadAsync(JournalPart part)
+    {
+        try
+        {
+            var hasData = part.Name != JournalMap.FirstName && await part.HasDataAsync(CancellationToken.None).AnyContext();
+            return new(part, await part.ReadMapAsync(CancellationToken.None).AnyContext(), hasData, Failure: null);
+        }
+        catch (QuorumException e)
+        {
+            return new(part, Map: null, HasStrayData: false, e);
+        }
+    }
+
+    private sealed record Answer(JournalPart Part, JournalMap? Map, bool HasStrayData, QuorumException? Failure);
+}

@@ -1,0 +1,74 @@
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>
+/// Keeps a router's map current while live queries run. They wait for events of their own clusters, and would otherwise never hear of a
+/// new one. It watches all clusters, because only its source may know of a seal. All queries share these watches.
+/// </summary>
+#pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
+internal sealed class MapWatch(JournalRouter router)
+#pragma warning restore CA1001
+{
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private CancellationTokenSource? _unused;
+    private int _users;
+
+    /// <summary>Watches until the result is disposed. The router must have a view.</summary>
+    public IAsyncDisposable Use()
+    {
+        lock (_gate)
+        {
+            if (++_users == 1)
+            {
+                _unused = new();
+                var token = _unused.Token;
+                _ = Scheduler.Run(() => RunAsync(token));
+            }
+        }
+
+        return new User(this);
+    }
+
+    private async Task RunAsync(CancellationToken unused)
+    {
+        while (!unused.IsCancellationRequested)
+        {
+            var view = router.Current!;
+            using var ended = CancellationTokenSource.CreateLinkedTokenSource(unused, view.Outdated);
+            await Task.WhenAll(view.Parts.Select(part => FollowAsync(part, ended.Token))).AnyContext();
+        }
+    }
+
+    /// <summary>The queries report the errors of a cluster themselves.</summary>
+    private async Task FollowAsync(JournalPart part, CancellationToken ended)
+    {
+        while (!ended.IsCancellationRequested)
+        {
+            var waiting = WaitForChangeAsync(part, ended);
+            await waiting.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            if (waiting.IsFaulted) await Task.Delay(s_retryPause, Scheduler.Time, ended).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task WaitForChangeAsync(JournalPart part, CancellationToken ended)
+    {
+        var (found, revision) = await part.ReadShareAsync(part.Unqueued, ended).AnyContext();
+        await router.VerifyAsync(part, found, ended).AnyContext();
+        await new StoreReader(part.Unqueued).WaitForChangeAsync(new(part.Keys.Share.Memory, default), revision, ended).AnyContext();
+    }
+
+    private Task ReleaseAsync()
+    {
+        CancellationTokenSource? unused;
+        lock (_gate) unused = --_users == 0 ? _unused : null;
+        return unused?.SignalAsync() ?? Task.CompletedTask;
+    }
+
+    private sealed class User(MapWatch watch) : IAsyncDisposable
+    {
+        public ValueTask DisposeAsync() => new(watch.ReleaseAsync());
+    }
+}

@@ -1,0 +1,145 @@
+using System.Collections.Immutable;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <param name="Id">A random number. A restored cluster keeps it.</param>
+/// <param name="Name">The name in setups and in errors.</param>
+/// <param name="Endpoints">The client addresses, separated by commas. Empty if programs must name the cluster in their setup.</param>
+internal sealed record JournalCluster(long Id, string Name, string Endpoints);
+
+/// <summary>Slices that one cluster hands over to a newer one. Their earlier events stay where they are.</summary>
+/// <param name="From">The number of the cluster that seals the slices.</param>
+/// <param name="To">The number of the cluster that continues them.</param>
+/// <param name="Slices">The slices.</param>
+/// <param name="LeavesData">False if the sealing cluster had no keys of the journal. Nobody then needs to ask it for these slices.</param>
+internal sealed record SliceMove(int From, int To, ImmutableArray<int> Slices, bool LeavesData);
+
+/// <summary>
+/// Says which clusters have the events of each slice (docs/internals/journal-clusters.md). All slices begin in cluster 0. The moves are
+/// planned first, and then sealed in their order. Each step is a new version, and only one cluster can decide it: cluster 0 decides a
+/// plan, and the source of a move decides its seal. So equal versions have equal content, and any process may pass a version on.
+/// </summary>
+internal sealed class JournalMap
+{
+    public const string FirstName = "first";
+    public const int MaxClusters = 64;
+    public const int MaxEndpointsLength = 2048;
+
+    private readonly int[][] _chains = new int[Slices.Count][];
+
+    private JournalMap(long version, ImmutableArray<JournalCluster> clusters, ImmutableArray<SliceMove> moves, int sealedMoves)
+    {
+        Version = version;
+        Clusters = clusters;
+        Moves = moves;
+        SealedMoves = sealedMoves;
+        Array.Fill(_chains, [0]);
+        foreach (var move in moves.Take(sealedMoves))
+            foreach (var slice in move.Slices)
+                _chains[slice] = [move.To, .. _chains[slice].AsSpan(move.LeavesData ? 0 : 1)];
+    }
+
+    public long Version { get; }
+
+    /// <summary>The clusters in the order in which they were added. A cluster's number is its position.</summary>
+    public ImmutableArray<JournalCluster> Clusters { get; }
+
+    public ImmutableArray<SliceMove> Moves { get; }
+
+    /// <summary>The number of moves that have taken effect.</summary>
+    public int SealedMoves { get; }
+
+    public long JournalId => Clusters[0].Id;
+
+    /// <summary>The first move that is planned and not sealed, or null.</summary>
+    public SliceMove? NextMove => SealedMoves < Moves.Length ? Moves[SealedMoves] : null;
+
+    public static JournalMap Create(JournalCluster first) => new(version: 1, [first], [], sealedMoves: 0);
+
+    /// <exception cref="InvalidDataException">The value is not a map.</exception>
+    public static JournalMap Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        var reader = new PackedReader(key, value);
+        var version = reader.Number();
+        var clusters = new JournalCluster[ReadBelow(ref reader, MaxClusters + 1)];
+        for (var i = 0; i < clusters.Length; i++) clusters[i] = new(reader.FixedNumber(), reader.Text(), reader.Text());
+        var moves = new SliceMove[ReadBelow(ref reader, MaxClusters * MaxClusters)];
+        var owners = new int[Slices.Count];
+        for (var i = 0; i < moves.Length; i++) moves[i] = ReadMove(ref reader, clusters.Length, owners);
+        var sealedMoves = ReadBelow(ref reader, moves.Length + 1);
+        var areNamed = Array.TrueForAll(clusters, next => PersistenceKeys.IsName(next.Name) && next.Endpoints.Length <= MaxEndpointsLength);
+        if (version < 1 || clusters.Length == 0 || !areNamed || !reader.IsAtEnd) throw reader.Damaged();
+        return new(version, [.. clusters], [.. moves], sealedMoves);
+    }
+
+    /// <summary>Returns the cluster that takes the slice's writes, and then those that can have earlier events, newest first.</summary>
+    public IReadOnlyList<int> GetChain(int slice) => _chains[slice];
+
+    public int GetOwner(int slice) => _chains[slice][0];
+
+    public IEnumerable<int> GetSlicesOf(int cluster) => Enumerable.Range(0, Slices.Count).Where(slice => GetOwner(slice) == cluster);
+
+    /// <summary>Returns the number of a cluster, or -1.</summary>
+    public int Find(long id) => Clusters.Select(cluster => cluster.Id).ToList().IndexOf(id);
+
+    /// <inheritdoc cref="Find(long)"/>
+    public int Find(string name) => Clusters.Select(cluster => cluster.Name).ToList().IndexOf(name);
+
+    /// <summary>Plans the moves to a new cluster. All earlier moves must be sealed.</summary>
+    /// <param name="added">The new cluster.</param>
+    /// <param name="relieved">The cluster that hands over all its slices. If null, the new one takes an even share from all.</param>
+    public JournalMap Plan(JournalCluster added, int? relieved)
+    {
+        var owned = Enumerable.Range(0, Clusters.Length).Select(cluster => GetSlicesOf(cluster).ToList()).ToList();
+        var kept = owned.ConvertAll(slices => slices.Count);
+        if (relieved is { } source) kept[source] = 0;
+        var wanted = relieved is null ? Slices.Count / (kept.Count(count => count > 0) + 1) : 0;
+        for (var taken = 0; taken < wanted; taken++) kept[kept.IndexOf(kept.Max())]--;
+        var moves = owned.Select((slices, from) => new SliceMove(from, Clusters.Length, [.. slices.Skip(kept[from])], LeavesData: true));
+        return new(Version + 1, Clusters.Add(added), [.. Moves, .. moves.Where(move => !move.Slices.IsEmpty)], SealedMoves);
+    }
+
+    public JournalMap SealNext(bool leavesData) =>
+        new(Version + 1, Clusters, Moves.SetItem(SealedMoves, NextMove! with { LeavesData = leavesData }), SealedMoves + 1);
+
+    /// <summary>All moves must be sealed, because cluster 0 decides this version.</summary>
+    public JournalMap WithEndpoints(int cluster, string endpoints) =>
+        new(Version + 1, Clusters.SetItem(cluster, Clusters[cluster] with { Endpoints = endpoints }), Moves, SealedMoves);
+
+    public byte[] Encode()
+    {
+        var writer = new PackedWriter().Number(Version).Number(Clusters.Length);
+        foreach (var cluster in Clusters) writer.FixedNumber(cluster.Id).Text(cluster.Name).Text(cluster.Endpoints);
+        writer.Number(Moves.Length);
+        foreach (var move in Moves)
+        {
+            writer.Number(move.From).Number(move.To).Number(move.LeavesData ? 1 : 0).Number(move.Slices.Length);
+            foreach (var slice in move.Slices) writer.Number(slice);
+        }
+
+        return writer.Number(SealedMoves).Written.ToArray();
+    }
+
+    /// <summary>A slice moves only from its owner to a newer cluster. So a chain has each cluster at most once.</summary>
+    private static SliceMove ReadMove(ref PackedReader reader, int clusters, int[] owners)
+    {
+        var from = ReadBelow(ref reader, clusters);
+        var to = ReadBelow(ref reader, clusters);
+        var leavesData = reader.Number() != 0;
+        var slices = new int[ReadBelow(ref reader, Slices.Count + 1)];
+        for (var i = 0; i < slices.Length; i++)
+        {
+            slices[i] = ReadBelow(ref reader, Slices.Count);
+            if (owners[slices[i]] != from || to <= from) throw reader.Damaged();
+            owners[slices[i]] = to;
+        }
+
+        return new(from, to, [.. slices], leavesData);
+    }
+
+    private static int ReadBelow(ref PackedReader reader, int limit)
+    {
+        var number = reader.Number();
+        return number >= 0 && number < limit ? (int)number : throw reader.Damaged();
+    }
+}

@@ -1,0 +1,53 @@
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>What a cluster knows about itself as part of a journal. Each append reads this value, so it is short.</summary>
+/// <param name="JournalId">The <see cref="JournalMap.JournalId"/>.</param>
+/// <param name="Id">This cluster's <see cref="JournalCluster.Id"/>.</param>
+/// <param name="RaftId">The id of the Raft cluster that may serve this share. A restore gives a cluster another id.</param>
+/// <param name="Version">The version of the map that is stored next to this value.</param>
+/// <param name="Owned">A bit for each slice whose writes this cluster takes.</param>
+/// <param name="Inherited">A bit for each of those that can have earlier events in other clusters.</param>
+internal sealed record JournalShare(long JournalId, long Id, long RaftId, long Version, byte[] Owned, byte[] Inherited)
+{
+    private const int SetBytes = Slices.Count / 8;
+
+    public static JournalShare Create(JournalMap map, long id, long raftId)
+    {
+        var share = new JournalShare(map.JournalId, id, raftId, map.Version, new byte[SetBytes], new byte[SetBytes]);
+        foreach (var slice in map.GetSlicesOf(map.Find(id)))
+        {
+            Add(share.Owned, slice);
+            if (map.GetChain(slice).Count > 1) Add(share.Inherited, slice);
+        }
+
+        return share;
+    }
+
+    /// <summary>Returns null for a journal on one cluster.</summary>
+    /// <exception cref="InvalidDataException">The value is damaged.</exception>
+    public static JournalShare? Find(IKeyReader index, ReadOnlySpan<byte> key) =>
+        index.TryFind(key, out var found) ? Decode(key, found.Newest.Value.Span) : null;
+
+    /// <exception cref="InvalidDataException">The value is damaged.</exception>
+    public static JournalShare Decode(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    {
+        var reader = new PackedReader(key, value);
+        var share = new JournalShare(
+            JournalId: reader.FixedNumber(), Id: reader.FixedNumber(), RaftId: reader.FixedNumber(), Version: reader.Number(),
+            Owned: reader.Bytes().ToArray(), Inherited: reader.Bytes().ToArray());
+        return share.Owned.Length == SetBytes && share.Inherited.Length == SetBytes ? share : throw reader.Damaged();
+    }
+
+    public bool Owns(int slice) => Contains(Owned, slice);
+
+    public bool Inherits(int slice) => Contains(Inherited, slice);
+
+    public byte[] Encode() => new PackedWriter()
+        .FixedNumber(JournalId).FixedNumber(Id).FixedNumber(RaftId).Number(Version).Bytes(Owned).Bytes(Inherited).Written.ToArray();
+
+    private static bool Contains(byte[] set, int slice) => (set[slice / 8] & (1 << (slice % 8))) != 0;
+
+    private static void Add(byte[] set, int slice) => set[slice / 8] |= (byte)(1 << (slice % 8));
+}

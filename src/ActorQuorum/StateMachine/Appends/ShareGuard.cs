@@ -1,0 +1,74 @@
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// Refuses the ranges and transactions of plugins that do not know the map of a journal on several clusters. They would take a moved id
+/// for a new one. The rules match only the requests of the plugins, so that tools can still copy all keys.
+/// </summary>
+internal static class ShareGuard
+{
+    /// <summary>A plugin that knows the map reads at this revision. Like zero, it selects the newest state.</summary>
+    public const long MappedRevision = -1;
+
+    private const int FailedPrecondition = 9;
+
+    public static Refusal Misrouted { get; } = new(
+        FailedPrecondition,
+        "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
+        + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
+
+    /// <summary>Checks the reads with which a recovery or a query begins: of a head, of snapshots, or of the issued offsets.</summary>
+    public static Refusal? CheckRead(IKeyReader index, in RangeFields range)
+    {
+        var start = range.Interval.Start.Span;
+        var at = range.Revision == 0 ? FindLetter(start) : -1;
+        if (at < 0 || (char)start[at] is not ('h' or 's' or 'v' or 'w')) return null;
+        var end = range.Interval.RangeEnd.Span;
+        var isFromPlugin = range.Interval.IsSingle || (end.Length == start.Length + 1 && end[^1] == 0);
+        return isFromPlugin && index.TryFind(GetShareKey(start, at), out _) ? Misrouted : null;
+    }
+
+    /// <summary>Checks the transactions that store events or snapshots. Each compares a key that tells its purpose.</summary>
+    public static Refusal? CheckTxn(IKeyReader index, ReadOnlyMemory<byte> request)
+    {
+        if (request.Span.IndexOf(Horizon.JournalRoot) < 0 || TxnFields.Parse(request, out var txn) is not null) return null;
+        if (txn.MaxPuts == 0) return null;
+        foreach (var compare in txn.Body.Compares)
+            if (!IsPermitted(index, compare.Interval.Start))
+                return Misrouted;
+        return null;
+    }
+
+    private static bool IsPermitted(IKeyReader index, ReadOnlyMemory<byte> compared)
+    {
+        var key = compared.Span;
+        var at = FindLetter(key);
+        var letter = at < 0 ? default : (char)key[at];
+        if (letter is not ('w' or 's' or 'u')) return true;
+        try
+        {
+            if (JournalShare.Find(index, GetShareKey(key, at)) is not { } share) return true;
+            var rest = compared[(at + 1)..];
+            var id = new KeyName(letter == 's' ? rest[..Math.Max(0, rest.Length - sizeof(long))] : rest);
+            return letter != 'w' && id.IsValid && share.Owns(Slices.Of(id));
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns the position of the letter that follows the key prefix, or -1 if the key belongs to no journal.</summary>
+    private static int FindLetter(ReadOnlySpan<byte> key)
+    {
+        if (!Horizon.IsJournal(key)) return -1;
+        var prefixLength = key[Horizon.JournalRoot.Length..].IndexOf((byte)'/');
+        var at = Horizon.JournalRoot.Length + prefixLength + 1;
+        return prefixLength > 0 && at < key.Length ? at : -1;
+    }
+
+    private static byte[] GetShareKey(ReadOnlySpan<byte> key, int letterAt) => [.. key[..letterAt], (byte)PersistenceKeys.ShareLetter];
+}
