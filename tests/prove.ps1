@@ -39,10 +39,13 @@ $proofs = [ordered]@{
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 9)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
+    journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
+    growth   = ($chaos, 'bank', "$runs/growth", $firstSeed, 6, 'samples/Bank/bin/Debug/net10.0/Bank.dll', $aq),
+        '^(faults|transfers \w+|money .*|journal): .*'
     pressure = ($chaos, 'pressure', "$runs/pressure", $firstSeed, $seedCount, $minutes, $pressed), '^(seeds|failed|gets|deletes): .*'
     power    = ($chaos, 'power', "$runs/power", $firstSeed, ($options['cuts'] ?? 200), $pressed), '^(cuts|failed|skipped): .*'
     windows  = (($chaos, 'windows', "$runs/windows", "$runs/wine", 'tests/WineRunner/failures.txt') + (Get-DefaultSuite)),
@@ -73,7 +76,7 @@ if ($args -notcontains 'no-build' -and $names.Count -gt $pressing.Count) {
 }
 
 # Twenty members share the machine, so they are precompiled.
-if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'windows' -or $pressing) {
+if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'growth' -or $names -contains 'windows' -or $pressing) {
     dotnet publish tests/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }

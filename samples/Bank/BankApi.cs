@@ -1,3 +1,5 @@
+using ActorQuorum;
+using ActorQuorum.AkkaHosting;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Hosting;
@@ -26,6 +28,20 @@ internal static class BankApi
                 decided.Transfer != transfer ? Reply(StatusCodes.Status409Conflict, "this id belongs to another transfer")
                 : decided.IsAccepted ? Reply(StatusCodes.Status200OK, "accepted")
                 : Reply(StatusCodes.Status422UnprocessableEntity, "refused, because the balance is too low"));
+        });
+
+        // Gives the journal a further cluster (docs/dotnet/journal-clusters.md).
+        app.MapPut("/journal/{name}", async (string name, string endpoints, ActorSystem system, CancellationToken aborted) =>
+        {
+            try
+            {
+                var clusters = await new JournalAdmin(system).AddClusterAsync(name, endpoints, cancellationToken: aborted);
+                return Reply(StatusCodes.Status200OK, string.Join(", ", clusters.Select(next => $"{next.Slices} slices on {next.Name}")));
+            }
+            catch (Exception e) when (e is QuorumException or ArgumentException)
+            {
+                return Reply(e is QuorumException ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status400BadRequest, e.Message);
+            }
         });
 
         app.MapGet("/cluster", (ActorSystem system) =>

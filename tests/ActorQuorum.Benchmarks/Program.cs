@@ -35,13 +35,14 @@ const string Usage = """
                            "sweep" deletes keys at the end, and measures the room that rewriting the index takes
       compare put|get CLIENTS ROUNDS ENDPOINTS...
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
+      clusters ROUNDS [AQ] the events that one and four clusters hold, and the pause of actors whose slices move
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except compare, start, growth, events, singleton and attack
+      all                  everything except compare, start, growth, events, clusters, singleton and attack
     """;
 
 switch (args)
@@ -54,6 +55,9 @@ switch (args)
     case ["journal", var rounds]: await JournalBenchmark.RunAsync(Number(rounds)); return 0;
     case ["events", var sizes, .. { Length: < 2 } program]:
         await JournalGrowthBenchmark.RunAsync([.. sizes.Split(',').Select(Number)], program.FirstOrDefault());
+        return 0;
+    case ["clusters", var rounds, .. { Length: < 2 } program]:
+        await JournalClustersBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());
         return 0;
     case ["client"]: await ClientBenchmark.RunAsync(); return 0;
     case ["locks"]: await LockBenchmark.RunAsync(); return 0;

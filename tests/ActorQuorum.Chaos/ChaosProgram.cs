@@ -17,7 +17,9 @@ internal static class ChaosProgram
           long DIRECTORY SEED CLUSTERS FAULTS   injects FAULTS random faults into each cluster
           short DIRECTORY SEED                  injects a few faults into one cluster with short timeouts
           report DIRECTORY                      checks the journals of an earlier run again
-          bank DIRECTORY SEED FAULTS PROGRAM    injects FAULTS faults into samples/Bank, whose Bank.dll is PROGRAM
+          bank DIRECTORY SEED FAULTS PROGRAM [AQ]
+                                                injects FAULTS faults into samples/Bank, whose Bank.dll is PROGRAM;
+                                                with the program AQ, its journal grows to three clusters meanwhile
           pressure DIRECTORY SEED SEEDS MINUTES PROGRAM
                                                 loads three nodes of the aq in PROGRAM, until SEEDS seeds or MINUTES minutes are over
           power DIRECTORY SEED CUTS PROGRAM     cuts the power of disk images under the aq in PROGRAM; needs root
@@ -41,10 +43,11 @@ internal static class ChaosProgram
                     directory, Enumerable.Range(seed, clusterCount), plan => plan.CreateLong(count), isFast: false));
             case ["short", var directory, var first] when IsEmpty(directory) && int.TryParse(first, out var seed):
                 return await Sandbox.RunAsync(args, () => RunAsync(directory, [seed], plan => plan.CreateShort(), isFast: true));
-            case ["bank", var directory, var first, var length, var program]
+            case ["bank", var directory, var first, var length, var program, .. { Length: < 2 } more]
                 when IsEmpty(directory) && int.TryParse(first, out var seed) && int.TryParse(length, out var count) && File.Exists(program):
+                var aq = more.Select(Path.GetFullPath).FirstOrDefault();
                 return await Sandbox.RunAsync(
-                    args, () => BankRun.RunAsync(Path.GetFullPath(directory), Path.GetFullPath(program), seed, count));
+                    args, () => BankRun.RunAsync(Path.GetFullPath(directory), Path.GetFullPath(program), seed, count, aq));
             case ["pressure", var directory, var first, var length, var time, var program]
                 when IsEmpty(directory) && ulong.TryParse(first, out var seed) && int.TryParse(length, out var count) && count > 0
                 && int.TryParse(time, out var minutes) && minutes > 0 && File.Exists(program):

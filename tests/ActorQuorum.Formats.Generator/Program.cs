@@ -5,8 +5,8 @@ using ActorQuorum.Tests.Common;
 const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
-      The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, give-up and vote.
-      By default, all run.
+      The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
+      give-up and vote. By default, all run.
     """;
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
@@ -23,6 +23,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["layer"] = LayerScenario.RunAsync,
     ["transfer"] = TransferScenario.RunAsync,
     ["journal"] = JournalScenario.RunAsync,
+    ["journal-clusters"] = JournalClusterScenario.RunAsync,
     ["give-up"] = GiveUpScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
 };

@@ -26,6 +26,7 @@ internal sealed class MutatedCluster
         {
             { FillsStore: true } => "ActorQuorum.TestKit.FullStoreRun",
             { UnderPressure: true } => "ActorQuorum.TestKit.Pressure.PressureRun",
+            { HasSeveralClusters: true } => "ActorQuorum.TestKit.JournalClusters.JournalClustersRun",
             _ => simulation + "Run",
         };
         _runType = testKit.GetType(run, throwOnError: true)!;

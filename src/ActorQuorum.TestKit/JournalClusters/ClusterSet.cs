@@ -6,7 +6,6 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 

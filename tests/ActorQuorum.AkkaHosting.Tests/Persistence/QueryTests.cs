@@ -127,7 +127,7 @@ public sealed class QueryTests(SharedNode shared) : PluginTestBase(shared)
         var byTag = reader.Start(reader.Queries.EventsByTag("red", null));
         var ids = reader.Start(reader.Queries.PersistenceIds());
         (await ids.NextAsync()).ShouldBe("0");
-        await Eventually.ShouldBeAsync(() => node.OpenWatches == 3, "the queries wait");
+        await Eventually.ShouldBeAsync(() => node.OpenWatches == 4, "the queries wait, and share a watch of the map");
 
         await Plugins.WriteAsync("a", 1, Red(1));
         var revision = await Shared.Store.PutAsync("unrelated", "");
@@ -142,7 +142,7 @@ public sealed class QueryTests(SharedNode shared) : PluginTestBase(shared)
         (await byId.NextAsync()).Event.ShouldBe(1);
         (await byTag.NextAsync()).Event.ShouldBe(1);
         (await ids.NextAsync()).ShouldBe("a");
-        await Eventually.ShouldBeAsync(() => node.OpenWatches == 3, "the queries wait again");
+        await Eventually.ShouldBeAsync(() => node.OpenWatches == 4, "the queries wait again");
         byId.Cancel();
         byTag.Cancel();
         ids.Cancel();

@@ -28,6 +28,13 @@ internal sealed class BankClient : IDisposable
     public async Task<long?> GetBalanceAsync(int member, string account) =>
         (await GetAsync<AccountBalance>(member, $"accounts/{account}"))?.Balance;
 
+    /// <returns>The slices of the journal's clusters, as text.</returns>
+    public async Task<string?> AddClusterAsync(int member, string name)
+    {
+        using var response = await SendAsync(HttpMethod.Put, member, $"journal/{name}?endpoints={JournalNodes.GetEndpoints(name)}");
+        return response is { IsSuccessStatusCode: true } ? (await response.Content.ReadAsStringAsync()).Trim() : null;
+    }
+
     public Task<BankView?> GetViewAsync(int member) => GetAsync<BankView>(member, "cluster");
 
     public void Dispose() => _http.Dispose();

@@ -3,7 +3,10 @@ using ActorQuorum.Chaos.Driver;
 namespace ActorQuorum.Chaos.Banking;
 
 /// <summary>The three processes of the sample. Like a service manager, this class restarts them even during a fault.</summary>
-internal sealed class BankProcesses(string directory, string program) : IDisposable
+/// <param name="directory">The folder for data and logs.</param>
+/// <param name="program">The path of Bank.dll.</param>
+/// <param name="aq">The path of <c>aq</c>, if the journal is to get further clusters.</param>
+internal sealed class BankProcesses(string directory, string program, string? aq) : IDisposable
 {
     public const int HttpPort = 5000;
 
@@ -14,6 +17,8 @@ internal sealed class BankProcesses(string directory, string program) : IDisposa
     public Network Network { get; } = new(Members);
 
     public IReadOnlyList<MemberProcess> Running => _running;
+
+    public JournalNodes? JournalNodes => aq is null ? null : field ??= new(directory, aq, Network);
 
     public int Starts { get; private set; }
 
@@ -31,8 +36,16 @@ internal sealed class BankProcesses(string directory, string program) : IDisposa
         process.Dispose();
     }
 
+    /// <summary>Kills everything that runs on a process's machine.</summary>
+    public void KillMachine(MemberProcess process)
+    {
+        Kill(process);
+        JournalNodes?.Kill(process.Member);
+    }
+
     public void StartMissing()
     {
+        JournalNodes?.StartMissing();
         foreach (var ended in _running.Where(process => process.ExitCode is not null).ToList()) Kill(ended);
         foreach (var member in Members.Except(_running.Select(process => process.Member)).ToList()) Start(member);
     }
@@ -40,6 +53,7 @@ internal sealed class BankProcesses(string directory, string program) : IDisposa
     public void Dispose()
     {
         foreach (var process in _running) process.Dispose();
+        JournalNodes?.Dispose();
         Network.Dispose();
     }
 

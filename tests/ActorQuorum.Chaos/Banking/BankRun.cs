@@ -22,9 +22,9 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
     private Task[] _customers = [];
     private MemberProcess? _paused;
 
-    public static async Task<int> RunAsync(string directory, string program, int seed, int faults)
+    public static async Task<int> RunAsync(string directory, string program, int seed, int faults, string? aq)
     {
-        using var bank = new BankProcesses(directory, program);
+        using var bank = new BankProcesses(directory, program, aq);
         using var client = new BankClient();
         await bank.StartNetworkAsync();
         try
@@ -45,6 +45,8 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
         _customers = customers.Start(random);
         await RecoverAsync();
         var kinds = Enum.GetValues<BankFault>();
+        var growth = bank.JournalNodes is null ? null : new BankGrowth(client, random);
+        if (growth is not null) kinds = BankGrowth.Faults;
         for (var i = 0; i < faults; i++)
         {
             await StartBurstAsync(customers, $"burst{i}");
@@ -53,9 +55,11 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
             var victim = bank.Running[i < kinds.Length ? 0 : random.Next(bank.Running.Count)];
             var (kind, start) = (kinds[i % kinds.Length], Journal.Now);
             Console.WriteLine($"{DateTime.Now:HH:mm:ss} fault {i + 1}: {kind}, at {victim.Name}");
+            if (growth is not null) await growth.BeginNextAsync(victim.Member);
             await InjectAsync(kind, victim);
             var healed = Journal.Now;
             await RecoverAsync();
+            if (growth is not null) await WaitAsync(growth.FinishAsync);
             Console.WriteLine($"  lasted {healed - start:F0} s, and the bank was whole {Journal.Now - healed:F0} s later");
         }
 
@@ -73,6 +77,7 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
             accounts with the expected balance: {accounts}
             money gained or lost: {sum - (accounts * Ledger.OpeningBalance)}
             """);
+        if (growth is not null) Console.WriteLine($"journal: {growth.Slices}\ninterrupted additions: {growth.Interruptions}");
     }
 
     /// <summary>Returns in the middle of a burst, so that the fault interrupts transfers in each of their steps.</summary>
@@ -91,10 +96,10 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
         switch (kind)
         {
             case BankFault.Kill:
-                bank.Kill(victim);
+                bank.KillMachine(victim);
                 break;
             case BankFault.KillAll:
-                foreach (var process in bank.Running.ToList()) bank.Kill(process);
+                foreach (var process in bank.Running.ToList()) bank.KillMachine(process);
                 break;
             case BankFault.Pause or BankFault.LongPause:
                 await PauseAsync(victim, kind == BankFault.LongPause ? LongPauseSeconds : 0);

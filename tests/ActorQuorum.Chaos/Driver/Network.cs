@@ -71,13 +71,14 @@ internal sealed class Network(IReadOnlyList<int> members) : IDisposable
     }));
 
     /// <summary>Returns the settings of a quorum that has a node in each member.</summary>
-    public string GetQuorumSettings()
+    public string GetQuorumSettings(string cluster = "chaos", int portOffset = 0)
     {
+        var (peerPort, clientPort) = (7101 + portOffset, 2391 + portOffset);
         var nodes = members.Select(member =>
-            $$"""n{{member}} { peer = "{{GetQuorumHost(member)}}:7101", client = "{{GetQuorumHost(member)}}:2391" }""");
+            $$"""n{{member}} { peer = "{{GetQuorumHost(member)}}:{{peerPort}}", client = "{{GetQuorumHost(member)}}:{{clientPort}}" }""");
         return $$"""
             actorquorum {
-              cluster { id = chaos, members { {{string.Join(", ", nodes)}} } }
+              cluster { id = {{cluster}}, members { {{string.Join(", ", nodes)}} } }
               peers.insecure = true
               election { heartbeat = 300ms, timeout = 1s }
               storage.segment-size = 1MiB

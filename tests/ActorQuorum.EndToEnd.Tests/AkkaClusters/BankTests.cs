@@ -1,4 +1,5 @@
 using ActorQuorum.Chaos.Banking;
+using ActorQuorum.EndToEnd.Tests.Harness;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.AkkaClusters;
@@ -15,6 +16,19 @@ public sealed class BankTests(ITestOutputHelper output)
         {
             output.WriteLine(report);
             report.ShouldMatch("(?s)Kill,.*Pause,.*ClusterPartition,.*transfers accepted: [1-9].*money gained or lost: 0");
+        }
+    }
+
+    [SkippableFact]
+    [Trait("Length", "long")]
+    public async Task No_transfer_is_lost_or_doubled_while_the_journal_grows_to_three_clusters()
+    {
+        var bank = $"{ChaosDriver.GetProgram("samples", "Bank")}.dll";
+        var (folder, report) = await ChaosDriver.RunAsync("bank", "1", "3", bank, CliProcess.Library);
+        using (folder)
+        {
+            output.WriteLine(report);
+            report.ShouldMatch("(?s)Kill,.*Partition,.*KillAll,.*money gained or lost: 0\\s+journal: .* 341 slices on third");
         }
     }
 

@@ -53,12 +53,21 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
         var leader = await Cluster.LeaderAsync();
         using var endpoint = new Endpoint(leader.ClientAddress);
 
-        // Together, these keys would take twice the heap.
-        await Task.WhenAll(Enumerable.Range(0, 600).Select(part => TryAsync(
-            leader, $"burst {part}", () => SendAsync(endpoint, Nest(Enumerable.Range(part * 2000, 2000).Select(PutSmall))))));
+        // Together, these keys would take twice the heap. A slow node refuses most as too many, and a client then sends those again.
+        var unsent = new ConcurrentDictionary<int, bool>(Enumerable.Range(0, 600).ToDictionary(part => part, _ => true));
+        await Eventually.HoldsAsync("the store is full", SendBurstAsync, Cluster.Describe, within: s_timeout);
 
-        _outcomes.Keys.ShouldContain(outcome => outcome.Contains("space exceeded"));
         await ShouldBeEmptiedAndReplayedAsync();
+
+        async Task<bool> SendBurstAsync()
+        {
+            await Task.WhenAll(unsent.Keys.Select(part => TryAsync(leader, $"burst {part}", async () =>
+            {
+                await SendAsync(endpoint, Nest(Enumerable.Range(part * 2000, 2000).Select(PutSmall)));
+                unsent.TryRemove(part, out _);
+            })));
+            return _outcomes.Keys.Any(outcome => outcome.Contains("space exceeded"));
+        }
     }
 
     private static RequestOp PutSmall(int number) => new() { RequestPut = new() { Key = SmallKey(number) } };

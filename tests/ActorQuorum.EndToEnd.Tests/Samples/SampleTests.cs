@@ -26,6 +26,15 @@ public sealed class SampleTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_growing_journal()
+    {
+        var sample = Programs.Start("GrowingJournal");
+        (await sample.WaitForExitAsync(TimeSpan.FromMinutes(3))).ShouldBe(0, sample.ToString());
+        sample.Output.ShouldContain("first has 341 slices\nsecond has 342 slices\nthird has 341 slices\n");
+        sample.Output.ShouldContain("The accounts have stored 2000, and the workers have counted 2000.");
+    }
+
+    [Fact]
     [Trait("Row", "CO-2")]
     public async Task A_replicated_counter()
     {

@@ -5,6 +5,7 @@ using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Processors;
@@ -33,9 +34,20 @@ internal static class StoreTargets
 
     private static byte[] TrimSample => [0, 3, (byte)CommandKind.TrimEvents, 1, 1, .. "j"u8, 2, 1, .. "a"u8, 2, 1];
 
+    private static byte[] PurgeSample => [0, 3, (byte)CommandKind.PurgeJournal, 1, 1, .. "j"u8, 1];
+
+    private static byte[] MapSample
+    {
+        get
+        {
+            var map = JournalMap.Create(new(1, "first", "a:1")).Plan(new(2, "b", ""), relieved: null).SealNext(leavesData: true);
+            return [0, 3, (byte)CommandKind.MapJournal, .. new MapChange(new("j"), MapStep.Join, 2, map).Encode().Written];
+        }
+    }
+
     /// <summary>An invalid command must produce an error result, because an exception would stop all nodes.</summary>
     public static FuzzTarget Commands { get; } = new(
-        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample], static bytes =>
+        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample, PurgeSample, MapSample], static bytes =>
     {
         if (bytes.Length == 0) return;
         var store = NewStore(withUsers: bytes[0] % 2 == 1);

@@ -63,7 +63,7 @@ public sealed class OffsetTests
         await _rig.WriteAsync("a", 1, 20);
         await _rig.Store.DeleteAsync(TestEvents.Keys.Record(KeyName.Of("a"), 20).Memory);
 
-        (await _rig.Queries.FromEndAsync("t", 2).FirstAsync()).First().Event.SequenceNr.ShouldBe(18);
+        (await _rig.ReadAsync(await _rig.Queries.FindFromEndAsync("t", 2, default)))[0].Event.SequenceNr.ShouldBe(18);
     }
 
     [Fact]
@@ -116,6 +116,7 @@ public sealed class OffsetTests
         var all = await _rig.ReadAsync();
         all.Select(found => found.PersistenceId).SequenceEqual(ids.SelectMany(id => Enumerable.Repeat(id, 500))).ShouldBeTrue();
         foreach (var count in new[] { 1, 500, 1001, int.MaxValue })
-            (await _rig.Queries.FromEndAsync("t", count).FirstAsync()).First().Offset.ShouldBe(all.TakeLast(count).First().Offset);
+            (await _rig.ReadAsync(await _rig.Queries.FindFromEndAsync("t", count, default)))[0].Offset
+                .ShouldBe(all.TakeLast(count).First().Offset);
     }
 }

@@ -18,8 +18,16 @@ public sealed class SlowLinkTests
         }
         """;
 
+    /// <summary>The link really breaks if the whole process stands still for this long. A busy machine can stop it for seconds.</summary>
+    private const string LongerTimeouts = """
+        akka.remote {
+          transport-failure-detector { heartbeat-interval = 200ms, acceptable-heartbeat-pause = 20s }
+          socket.stall-timeout = 20s
+        }
+        """;
+
     /// <summary>At most five heartbeats and four receipts arrive in a second, so this many take longer than both timeouts.</summary>
-    private const int SlowSteps = 40;
+    private const int SlowSteps = 200;
 
     [Fact]
     public async Task Messages_that_take_longer_than_all_timeouts_arrive()
@@ -29,8 +37,8 @@ public sealed class SlowLinkTests
         using var link = new TcpListener(IPAddress.Loopback, 0);
         link.Start();
         var socket = await PeerSockets.ListenAsync(HostAndPort.Parse("127.0.0.1:0"), CancellationToken.None);
-        var one = systems.Create(TestPeerMessage.Settings + ShortTimeouts);
-        var two = systems.Create(TestPeerMessage.Settings + ShortTimeouts, port: ((IPEndPoint)link.LocalEndpoint).Port, listener: socket);
+        var one = systems.Create(TestPeerMessage.Settings + LongerTimeouts);
+        var two = systems.Create(TestPeerMessage.Settings + LongerTimeouts, port: ((IPEndPoint)link.LocalEndpoint).Port, listener: socket);
         var received = 0;
         Start(two, "receiver", (_, _) => Interlocked.Increment(ref received));
 

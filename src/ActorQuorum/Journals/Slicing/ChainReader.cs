@@ -109,23 +109,26 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         if (from > to) return [];
         if (chain is [var only]) return [new(only, from, to)];
         List<Stretch> stretches = [];
-        JournalPart? lacking = null;
+
+        // The missing events of a hole were in one of these clusters.
+        List<JournalPart> asked = [];
         foreach (var part in chain)
         {
             // The head and the entry in the list are created together, so the entry cannot be older than the head.
             var (head, _) = await GetReader(part).ReadHighestAsync(id, cancellationToken).AnyContext();
             var (listed, _) = await new StoreReader(GetStore(part)).GetAsync(router.Keys.Id(id), cancellationToken).AnyContext();
             await router.ConfirmAsync(view, part, cancellationToken).AnyContext();
-            lacking = part;
+            asked.Add(part);
             if (head == 0) continue;
-            if (head < to && !toleratesHoles) throw ClusterErrors.Hole(part, Math.Max(from, head + 1), to);
+            if (head < to && !toleratesHoles) throw ClusterErrors.Hole(asked, Math.Max(from, head + 1), to);
             var earlier = Head.DecodeEarlier(listed);
             if (earlier < to) stretches.Insert(0, new(part, Math.Max(from, earlier + 1), to));
             to = Math.Min(to, earlier);
             if (from > to) return stretches;
+            asked.Clear();
         }
 
-        return toleratesHoles ? stretches : throw ClusterErrors.Hole(lacking!, from, to);
+        return toleratesHoles ? stretches : throw ClusterErrors.Hole(asked.Count > 0 ? asked : chain, from, to);
     }
 
     private readonly record struct Stretch(JournalPart Part, long First, long Last);

@@ -25,9 +25,10 @@ internal static class ClusterErrors
         part, $"has data with the key prefix '{part.Keys.Prefix}', but is no part of this journal. "
         + "Check that the clusters are not swapped");
 
-    public static QuorumException Hole(JournalPart part, long from, long to) => Refuse(
-        part, $"lacks the events {from} to {to}, which later ones build on. It was restored, or an erasure was interrupted. "
-        + "Erase the id, and import the events that it should have");
+    public static QuorumException Hole(IEnumerable<JournalPart> suspects, long from, long to) => new(
+        QuorumError.Refused,
+        $"cluster {string.Join(" or ", suspects.Select(part => $"'{part.Name}'"))} lacks the events {from} to {to}, which later ones "
+        + "build on. It was restored, or an erasure was interrupted. Erase the id, and import the events that it should have");
 
     private static string Accept(JournalPart part) => $"`aq journal accept {part.Name}`";
 

@@ -158,7 +158,7 @@ internal sealed class JournalRouter
         return previous?.EndAsync() ?? Task.CompletedTask;
     }
 
-    private Task OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
+    private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
 
     private JournalView CreateUnmapped() => new(null, [new(_links, Keys, new(0, JournalMap.FirstName, ""), false, OnMisroutedAsync)]);
 

@@ -17,7 +17,8 @@ internal sealed class PluginSystem : IAsyncDisposable
     private readonly QuorumStore _store;
     private readonly Lazy<ActorMaterializer> _materializer;
 
-    public PluginSystem(QuorumStore store, string? keyPrefix = null, string settings = "", Config? more = null)
+    public PluginSystem(
+        QuorumStore store, string? keyPrefix = null, string settings = "", Config? more = null, JournalClusters? clusters = null)
     {
         (_store, KeyPrefix) = (store, keyPrefix ?? Guid.NewGuid().ToString("n")[..8]);
         var config = ConfigurationFactory.ParseString($$"""
@@ -25,7 +26,8 @@ internal sealed class PluginSystem : IAsyncDisposable
             akka.persistence.journal.actorquorum.replay-filter.mode = off
             {{settings}}
             """).WithFallback(new QuorumPersistenceOptions { KeyPrefix = KeyPrefix }.ToConfig()).WithFallback(more ?? Config.Empty);
-        System = ActorSystem.Create("bank", ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new QuorumSetup(store)));
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new QuorumSetup(store), clusters ?? new());
+        System = ActorSystem.Create("bank", setup);
         _materializer = new(() => System.Materializer());
     }
 

@@ -1,0 +1,132 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using ActorQuorum.Client;
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Tests.Common;
+
+namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
+
+/// <summary>The commands for a journal on several clusters, with real nodes. "alice" is in slice 175, and "bob" in 518.</summary>
+public sealed class JournalClusterTests : IAsyncLifetime
+{
+    private RealCluster First { get; } = new(2, RealCluster.SteadyLeader);
+
+    private RealCluster Second { get; } = new(1);
+
+    public Task InitializeAsync() => Task.WhenAll(First.StartAsync(), Second.StartAsync());
+
+    public async Task DisposeAsync()
+    {
+        await First.DisposeAsync();
+        await Second.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task An_operator_grows_a_journal_erases_an_id_from_all_files_and_accepts_a_restored_cluster()
+    {
+        await ImportAsync(Line("alice", 1, "kept"), Line("bob", 1, "top secret"));
+        (await RunAsync("journal grow second", Second.Endpoints, "-o", "simple"))
+            .ShouldBe($"first, 512, 512, ok, {First.Endpoints}\nsecond, 512, 0, ok, {Second.Endpoints}");
+        (await ImportAsync(Line("bob", 1, "top secret"), Line("bob", 2, "top secret".PadRight(200))))
+            .ShouldBe("Events imported: 1. Stored or deleted before: 1.");
+
+        (await RunAsync("journal clusters bob")).ShouldBe("bob is in slice 518, on second, and before that on first");
+        var shown = (await RunAsync("journal show -o json")).Split('\n').Select(line => JsonNode.Parse(line)!).ToList();
+        (await RunAsync("journal show --after", $"{shown[1]["offset"]}")).ShouldMatch(@"^0-1023:1:\d+,\d+  bob #2 [^\n]+$");
+        (await CliProcess.SucceedAsync("journal", "list", "-o", "table", "--endpoints", Second.Endpoints)).Output
+            .ShouldMatch(@"^bob +highest 2, writes 2,|\nbob +highest 2, writes 2,");
+        FindFilesWith("top secret").ShouldNotBeEmpty();
+
+        (await RunAsync("journal erase bob --wait --yes")).ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe bytes have left");
+        FindFilesWith("top secret").ShouldBeEmpty();
+        FindFilesWith("\u0003bob").ShouldBeEmpty();
+        FindFilesWith("kept").ShouldNotBeEmpty();
+
+        await RestoreSecondAsync();
+        var doctor = await CliProcess.RunAsync("doctor", "--endpoints", First.Endpoints);
+        doctor.Output.ShouldMatch("(?s)failed +journal .*second/.*cluster 'second' was restored");
+        (await CliProcess.RunAsync("journal", "show", "bob", "--endpoints", First.Endpoints)).Errors
+            .ShouldContain("'second' was restored");
+        (await RunAsync("journal accept second --yes -o simple")).ShouldNotContain("failed");
+        (await ImportAsync(Line("bob", 1, "again"))).ShouldStartWith("Events imported: 1.");
+    }
+
+    [Fact]
+    public async Task An_import_reads_an_export_however_it_was_saved_and_a_bad_file_changes_nothing()
+    {
+        using var client = new QuorumClient(Second.Endpoints);
+        await TestEvents.StoreAsync(
+            client.Store, TestEvents.Record("b\n", 1, null, "\u001b"), TestEvents.Record("ä", 1, "red", "{ \"n\": 1 }"));
+        var (exported, copied) = (Path.Combine(First.Folder, "exported"), Path.Combine(First.Folder, "copied"));
+        await CliProcess.SucceedAsync("journal", "export", exported, "--endpoints", Second.Endpoints);
+        var lines = await File.ReadAllLinesAsync(exported);
+        await File.WriteAllTextAsync(exported, string.Join("\r\n\r\n", lines), Encoding.Unicode);
+
+        await RunAsync("journal import", exported);
+
+        await RunAsync("journal export", copied);
+        (await File.ReadAllLinesAsync(copied)).Select(WithoutOffset).ShouldBe(lines.Select(WithoutOffset));
+        (await FailAsync("{")).ShouldContain("line 2: this is not JSON");
+        (await FailAsync(Line("new", 1, "twice"))).ShouldContain("line 2: event 1 of 'new' follows event 1");
+        (await FailAsync(Line("ä", 1, "other"))).ShouldContain("differs from the one in the journal");
+        (await FailAsync(Line("ä", 3, "gap"))).ShouldContain("would leave a hole");
+        (await FailAsync(lines[1].Replace("\"n\":1", "\"n\":2"))).ShouldContain("\"payload\" and \"payload_base64\" differ");
+        (await RunAsync("journal list")).ShouldNotContain("new");
+
+        static string WithoutOffset(string line) => line[line.IndexOf("\"persistence_id\"", StringComparison.Ordinal)..];
+
+        async Task<string> FailAsync(string line)
+        {
+            await File.WriteAllLinesAsync(exported, [Line("new", 1, "fine"), line]);
+            var run = await CliProcess.RunAsync("journal", "import", exported, "--endpoints", First.Endpoints);
+            run.ExitCode.ShouldBe(2, run.ToString());
+            return run.Errors;
+        }
+    }
+
+    private static string Line(string id, int number, string payload) => new JsonObject
+    {
+        ["persistence_id"] = id, ["sequence_nr"] = number, ["timestamp"] = "2026-01-01T00:00:00Z", ["tags"] = new JsonArray("t"),
+        ["manifest"] = "", ["writer"] = "w", ["serializer_id"] = 4, ["serializer_manifest"] = "", ["payload"] = payload,
+    }.ToJsonString();
+
+    /// <summary>It cannot open the lock file, and the nodes can delete files at any time.</summary>
+    private List<string> FindFilesWith(string text) =>
+    [
+        .. First.Nodes.Concat(Second.Nodes).SelectMany(node => Directory.GetDirectories(node.DataDirectory))
+            .SelectMany(Directory.GetFiles).Where(path => ReadIfExists(path).Contains(text, StringComparison.Ordinal)),
+    ];
+
+    private static string ReadIfExists(string path)
+    {
+        try
+        {
+            using var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            return new StreamReader(file, Encoding.Latin1, detectEncodingFromByteOrderMarks: false).ReadToEnd();
+        }
+        catch (FileNotFoundException)
+        {
+            return "";
+        }
+    }
+
+    private async Task RestoreSecondAsync()
+    {
+        var (node, backup) = (Second.Nodes[0], Path.Combine(Second.Folder, "backup"));
+        await CliProcess.SucceedAsync("snapshot", "save", backup, "--endpoints", Second.Endpoints);
+        await node.KillAsync();
+        Directory.Delete(node.DataDirectory, recursive: true);
+        await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", node.ConfigFile);
+        await Second.StartAsync();
+    }
+
+    private async Task<string> ImportAsync(params string[] lines)
+    {
+        var file = Path.Combine(First.Folder, "events");
+        await File.WriteAllLinesAsync(file, lines);
+        return await RunAsync("journal import", file);
+    }
+
+    private async Task<string> RunAsync(string line, params string[] more) =>
+        (await CliProcess.SucceedAsync([.. line.Split(), .. more, "--endpoints", First.Endpoints, "--timeout", "60s"])).Output;
+}

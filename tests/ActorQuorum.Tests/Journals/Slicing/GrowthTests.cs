@@ -1,0 +1,210 @@
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Tests.Journals.Slicing;
+
+public sealed class GrowthTests
+{
+    private static readonly string[] s_ids = [.. Enumerable.Range(0, 24).Select(i => $"id-{i}")];
+
+    private readonly ClustersRig _rig = new();
+
+    [Fact]
+    public async Task Adding_a_cluster_can_stop_before_each_request_while_a_writer_and_a_projection_go_on()
+    {
+        for (var (limit, hasEnded) = (0, false); !hasEnded; limit++)
+        {
+            var rig = new ClustersRig();
+            var running = rig.Start();
+            await running.WriteAllAsync(s_ids, 1);
+            var seen = await running.QueryAsync();
+            await rig.AddAsync("b");
+            await running.WriteAllAsync(s_ids, 2);
+            var left = limit;
+            rig.OnRequest = endpoint => _ = left-- > 0 ? 0 : throw new QuorumException(QuorumError.Stopped, "the command was killed");
+
+            var adding = rig.AddAsync("c");
+            await ((Task)adding).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+            hasEnded = adding.IsCompletedSuccessfully;
+            rig.OnRequest = _ => { };
+            foreach (var id in s_ids) await running.WriteAsync(id, 3);
+            seen.AddRange(await rig.Start().QueryAsync(seen[^1].OffsetText));
+            var map = await rig.AddAsync("c");
+            await running.WriteAllAsync(s_ids, 4);
+            seen.AddRange(await rig.Start().QueryAsync(seen[^1].OffsetText));
+
+            Enumerable.Range(0, 3).Select(cluster => map.GetSlicesOf(cluster).Count()).ShouldBe([341, 342, 341]);
+            foreach (var id in s_ids)
+            {
+                (await rig.Start().RecoverAsync(id)).ShouldBe([1, 2, 3, 4], $"stopped after {limit}");
+                seen.Where(found => found.PersistenceId == id).Select(found => found.Event.SequenceNr).ShouldBe([1, 2, 3, 4]);
+            }
+        }
+    }
+
+    [Fact]
+    public async Task Each_offset_resumes_exactly_also_for_a_part_of_the_slices()
+    {
+        await GrowWithEventsAsync();
+        var process = _rig.Start();
+        var all = await process.QueryAsync();
+        var half = SliceRange.ForWorker(1, 2);
+
+        all.Count.ShouldBe(3 * s_ids.Length);
+        foreach (var (i, found) in all.Index())
+        {
+            Names(await process.QueryAsync(found.OffsetText)).ShouldBe(Names(all.Skip(i + 1)));
+            Names(await process.QueryAsync(found.OffsetText, half))
+                .ShouldBe(Names(all.Skip(i + 1).Where(later => half.Contains(SliceRange.GetSlice(later.PersistenceId)))));
+        }
+
+        var narrow = (await process.QueryAsync(slices: half))[0].OffsetText;
+        (await Should.ThrowAsync<ArgumentException>(() => process.QueryAsync(narrow))).Message.ShouldContain("would miss events");
+        await Should.ThrowAsync<UnknownOffsetException>(() => process.QueryAsync("0-1023:0:0,0,0,0"));
+
+        static IEnumerable<string> Names(IEnumerable<ActorQuorum.Journals.FoundEvent> events) =>
+            events.Select(found => $"{found.PersistenceId} {found.Event.SequenceNr}").Order();
+    }
+
+    [Fact]
+    public async Task The_other_queries_span_the_clusters()
+    {
+        await GrowWithEventsAsync();
+        var queries = _rig.Start().Queries;
+
+        (await queries.PersistenceIdsAsync().SelectMany(page => page).ToListAsync()).ShouldBe(s_ids, ignoreOrder: true);
+        (await queries.FromEndAsync("t", 30).SelectMany(page => page).CountAsync()).ShouldBe(30);
+        (await queries.FromTimeAsync("t", 0).SelectMany(page => page).CountAsync()).ShouldBe(3 * s_ids.Length);
+        (await queries.FromTimeAsync("t", long.MaxValue).SelectMany(page => page).CountAsync()).ShouldBe(0);
+        foreach (var id in s_ids)
+        {
+            var events = await queries.ByPersistenceIdAsync(id, 2, 9).SelectMany(page => page).ToListAsync();
+            events.Select(found => found.Offset).ShouldBe([2, 3]);
+        }
+    }
+
+    [Fact]
+    public async Task A_delete_crosses_the_seals_and_keeps_the_highest_number()
+    {
+        await GrowWithEventsAsync();
+        var process = _rig.Start();
+
+        foreach (var id in s_ids) await process.Reader.DeleteAsync(id, 2, null, default);
+        (await process.QueryAsync()).Select(found => found.Event.SequenceNr).ShouldBe(s_ids.Select(_ => 3L));
+        foreach (var id in s_ids) await process.Reader.DeleteAsync(id, long.MaxValue, null, default);
+        await _rig.AddAsync("d");
+
+        foreach (var id in s_ids) (await _rig.Start().Reader.ReadHighestAsync(id, default)).ShouldBe(3);
+        (await process.QueryAsync()).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_second_writer_and_one_that_is_ahead_are_refused_across_a_seal()
+    {
+        await _rig.Start().WriteAsync(ClustersRig.LateId, 1, count: 3);
+        await _rig.AddAsync("b");
+
+        (await FailAsync(1)).ShouldStartWith("another writer has stored events up to sequence number 3");
+        (await FailAsync(9)).ShouldStartWith("the journal ends at sequence number 3");
+
+        async Task<string> FailAsync(long number) =>
+            (await Should.ThrowAsync<QuorumException>(() => _rig.Start().WriteAsync(ClustersRig.LateId, number))).Message;
+    }
+
+    [Fact]
+    public async Task A_relieved_cluster_takes_no_more_events_and_gets_no_slices_back()
+    {
+        var process = _rig.Start();
+        await process.WriteAllAsync(s_ids, 1);
+        await _rig.AddAsync("b", relieves: "first");
+        var map = await _rig.AddAsync("c");
+        var revision = _rig["first"].Disk.Store.Revision;
+
+        await process.WriteAllAsync(s_ids, 2);
+
+        _rig["first"].Disk.Store.Revision.ShouldBe(revision);
+        Enumerable.Range(0, 3).Select(cluster => map.GetSlicesOf(cluster).Count()).ShouldBe([0, 512, 512]);
+    }
+
+    [Fact]
+    public async Task In_a_new_journal_no_slice_depends_on_another_cluster()
+    {
+        await _rig.AddAsync("b");
+        var map = await _rig.AddAsync("c");
+
+        Enumerable.Range(0, Slices.Count).ShouldAllBe(slice => map.GetChain(slice).Count == 1);
+    }
+
+    [Fact]
+    public async Task An_unfit_cluster_is_refused_before_anything_changes()
+    {
+        await _rig.Start().WriteAsync("a", 1);
+        await _rig["used"].WriteAsync("other", 1, 1);
+        _rig["old"].CanAppend = false;
+        var revision = _rig["first"].Disk.Store.Revision;
+
+        (await FailAsync("used")).ShouldStartWith("cluster 'used' has data with the key prefix 'actorquorum'");
+        (await FailAsync("old")).ShouldStartWith("cluster 'old' is below feature level 9");
+        (await FailAsync("a b")).ShouldStartWith("'a b' is not a name");
+        (await FailAsync("b", relieves: "nobody")).ShouldBe("the journal has no cluster 'nobody', only 'first'");
+        _rig["first"].Disk.Store.Revision.ShouldBe(revision);
+
+        await _rig.AddAsync("b");
+        _rig["again"] = _rig["b"];
+        (await FailAsync("again")).ShouldContain("its endpoints lead to cluster 'b'");
+
+        async Task<string> FailAsync(string name, string? relieves = null) =>
+            (await Should.ThrowAsync<QuorumException>(() => _rig.AddAsync(name, relieves))).Message;
+    }
+
+    [Fact]
+    public async Task An_erased_id_is_in_no_key_or_value_of_any_cluster_and_can_begin_again()
+    {
+        // This id is the last one in its shared index keys, which are named after it.
+        var erased = ClustersRig.LateId;
+        string[] ids = ["a", "b", erased];
+        await _rig.Start().WriteAllAsync(ids, 1);
+        await _rig.AddAsync("b", relieves: "first");
+        await _rig.Start().WriteAllAsync(ids, 2);
+        var before = await _rig.Start().QueryAsync();
+
+        var result = await new IdEraser(_rig.Start().Router, erased).EraseAsync(waitsForFiles: false, default);
+
+        (result.Events, string.Join(' ', result.Clusters)).ShouldBe((2, "first b"));
+        foreach (var cluster in result.Clusters)
+        {
+            var entries = (await _rig.Open(cluster).RangeAsync(StoreRange.StartingWith("akka"))).Entries;
+            entries.ShouldNotContain(entry => System.Text.Encoding.Latin1.GetString(entry.Key.ToArray()).Contains(erased));
+            entries.ShouldNotContain(entry => System.Text.Encoding.Latin1.GetString(entry.Value.ToArray()).Contains(erased));
+        }
+
+        (await _rig.Start().QueryAsync()).Select(found => found.Offset)
+            .ShouldBe(before.Where(found => found.PersistenceId != erased).Select(found => found.Offset));
+        await _rig.Start().Reader.DeleteAsync("b", 2, null, default);
+        await _rig.Start().WriteAsync(erased, 1);
+        (await _rig.Start().QueryAsync()).Select(found => found.PersistenceId).ShouldBe(["a", "a", erased]);
+    }
+
+    [Fact]
+    public async Task An_id_with_a_damaged_record_is_erased_with_its_index_entries()
+    {
+        await _rig.Start().WriteAllAsync(["a", "z"], 1);
+        await _rig.Open("first").PutAsync(TestEvents.Keys.Record(KeyName.Of("z"), 1).Memory, "damage");
+
+        await new IdEraser(_rig.Start().Router, "z").EraseAsync(waitsForFiles: false, default);
+
+        await _rig.Start().WriteAsync("z", 1);
+        (await _rig.Start().QueryAsync()).Select(found => found.PersistenceId).ShouldBe(["a", "z"]);
+    }
+
+    private async Task GrowWithEventsAsync()
+    {
+        var process = _rig.Start();
+        await process.WriteAllAsync(s_ids, 1);
+        await _rig.AddAsync("b");
+        await process.WriteAllAsync(s_ids, 2);
+        await _rig.AddAsync("c");
+        await process.WriteAllAsync(s_ids, 3);
+    }
+}

@@ -1,0 +1,175 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Tests.Journals.Slicing;
+
+/// <summary>The id of these tests has events 1 and 2 in the first cluster, and event 3 in cluster b.</summary>
+public sealed class WrongClusterTests : IAsyncLifetime
+{
+    private static readonly string s_id = ClustersRig.LateId;
+
+    private readonly ClustersRig _rig = new();
+    private JournalRig _beforeGrowth = null!;
+    private JournalProcess _running = null!;
+    private string _stayingId = null!;
+
+    public async Task InitializeAsync()
+    {
+        _running = _rig.Start();
+        await _running.WriteAsync(s_id, 1);
+        _beforeGrowth = _rig["first"].Restore(clusterId: 77);
+        await _running.WriteAsync(s_id, 2);
+        _stayingId = ClustersRig.FindId(await _rig.AddAsync("b"), "first");
+        await _running.WriteAsync(s_id, 3);
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    [Fact]
+    public async Task The_requests_of_an_old_package_are_refused_but_tools_read_all_keys()
+    {
+        var (store, keys, id) = (_rig.Open("first"), TestEvents.Keys, KeyName.Of(s_id));
+        var byTransaction = JournalProcess.Record(s_id, 3);
+        await new TxnCommitter(store, keys).CommitAsync([byTransaction]);
+        var snapshot = new TxnRequest
+        {
+            Compare = { Txn.ModifiedAt(keys.Snapshot(id, 2), 0) }, Success = { Txn.Put(keys.Snapshot(id, 2), ByteString.Empty) },
+        };
+
+        Task[] requests =
+        [
+            byTransaction.Task,
+            TestEvents.StoreAsync(store, JournalProcess.Record(s_id, 3)),
+            store.CommitAsync(snapshot, default),
+            store.GetAsync(keys.Head(id).Memory),
+            store.GetAsync(keys.LastWrite.Memory),
+            store.RangeAsync(new RangeRequest { Key = keys.Eras, RangeEnd = PersistenceKeys.After(keys.LastWrite) }, default),
+            store.RangeAsync(new() { Key = keys.Snapshot(id, 9), RangeEnd = PersistenceKeys.After(keys.Snapshot(id, 0)) }, default),
+        ];
+
+        foreach (var request in requests) (await Should.ThrowAsync<QuorumException>(request)).Message.ShouldContain("several clusters");
+        (await store.RangeAsync(StoreRange.StartingWith("akka-persistence/actorquorum/h"))).Count.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task Swapped_clusters_are_named()
+    {
+        (_rig["first"], _rig["b"]) = (_rig["b"], _rig["first"]);
+
+        await AllShouldFailAsync("cluster 'b' is swapped: its endpoints lead to cluster 'first'");
+    }
+
+    [Fact]
+    public async Task An_empty_cluster_in_the_place_of_another_is_named()
+    {
+        _rig["b"] = new() { ClusterId = _rig["b"].ClusterId };
+
+        await AllShouldFailAsync("cluster 'b' has no share of the journal");
+        await _running.WriteAsync(_stayingId, 1);
+    }
+
+    [Fact]
+    public async Task A_cluster_of_another_journal_is_named()
+    {
+        var other = new ClustersRig();
+        await other.AddAsync("b");
+        _rig["b"] = other["b"];
+
+        await AllShouldFailAsync("cluster 'b' belongs to another journal");
+    }
+
+    [Fact]
+    public async Task A_cluster_that_neither_the_setup_nor_the_map_can_reach_is_named()
+    {
+        var links = new ClusterLinks(new Dictionary<string, QuorumStore> { ["first"] = _rig.Open("first") });
+        var process = new JournalProcess(new(links, TestEvents.Keys));
+
+        (await FailAsync(process.RecoverAsync(s_id))).ShouldStartWith("cluster 'b': it is missing in this program's setup");
+        await process.WriteAsync(_stayingId, 1);
+    }
+
+    [Fact]
+    public async Task Clusters_that_are_swapped_before_the_journal_grows_are_noticed()
+    {
+        _rig["first"] = new();
+        _rig["b"] = _beforeGrowth;
+
+        (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'b' has data with the key prefix");
+    }
+
+    [Fact]
+    public async Task A_restored_cluster_serves_once_it_is_accepted_and_a_projection_can_resume()
+    {
+        var backup = _rig["b"].Restore(clusterId: 88);
+        await _running.WriteAsync(s_id, 4);
+        var offset = (await _running.QueryAsync())[^1].OffsetText;
+        _rig["b"] = backup;
+        await AllShouldFailAsync("cluster 'b' was restored");
+
+        await _rig.AcceptAsync("b");
+
+        (await FailAsync(_running.WriteAsync(s_id, 5))).ShouldContain("would leave a hole");
+        (await _running.RecoverAsync(s_id)).ShouldBe([1, 2, 3]);
+        await _running.WriteAsync(s_id, 4, count: 2);
+        var unknown = await Should.ThrowAsync<UnknownOffsetException>(() => _running.QueryAsync(offset));
+        unknown.Message.ShouldStartWith("The cluster 'b' has not issued");
+        (await _running.QueryAsync(unknown.ResumeText!)).Select(found => found.Event.SequenceNr).ShouldBe([4, 5]);
+    }
+
+    [Fact]
+    public async Task A_restore_that_undoes_a_seal_gets_it_back_and_the_lost_events_are_named()
+    {
+        _rig["first"] = _beforeGrowth;
+        (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'first' has no share");
+        (await FailAsync(_running.WriteAsync(_stayingId, 1))).ShouldStartWith("cluster 'first' has no share");
+
+        await _rig.AcceptAsync("first", "b");
+
+        await Should.ThrowAsync<QuorumException>(TestEvents.StoreAsync(_rig.Open("first"), JournalProcess.Record(s_id, 2)));
+        await _running.WriteAsync(_stayingId, 1);
+        (await FailAsync(_rig.Start().RecoverAsync(s_id))).ShouldStartWith("cluster 'first' lacks the events 2 to 2");
+        (await _rig.Start().RecoverAsync(s_id, from: 3)).ShouldBe([3]);
+    }
+
+    [Fact]
+    public async Task While_a_cluster_is_down_the_others_serve_also_a_process_that_starts()
+    {
+        _rig.OnRequest = endpoint => _ = endpoint != "first" ? 0 : throw new QuorumException(QuorumError.NoLeader, "no quorum");
+        var process = _rig.Start("b");
+
+        (await process.RecoverAsync(s_id, from: 3)).ShouldBe([3]);
+        await process.WriteAsync(s_id, 4);
+        (await FailAsync(process.RecoverAsync(_stayingId))).ShouldBe("cluster 'first': no quorum");
+    }
+
+    [Fact]
+    public async Task Recoveries_do_not_wait_for_a_cluster_while_a_probe_does()
+    {
+        var probe = new TaskCompletionSource();
+        var gate = new OutageGate(() => probe.Task);
+        gate.OnFailed(new(QuorumError.NoSpace, "full"));
+        gate.ThrowIfClosed();
+
+        gate.OnFailed(new(QuorumError.NoLeader, "no quorum"));
+
+        Should.Throw<QuorumException>(gate.ThrowIfClosed).Message.ShouldBe("no quorum");
+        probe.SetResult();
+        await Eventually.ShouldBeAsync(() => Xunit.Record.Exception(gate.ThrowIfClosed) is null, "the gate opens");
+    }
+
+    private static async Task<string> FailAsync(Task request) => (await Should.ThrowAsync<QuorumException>(request)).Message;
+
+    private async Task AllShouldFailAsync(string error)
+    {
+        foreach (var process in new[] { _running, _rig.Start(), _rig.Start("b") })
+        {
+            (await FailAsync(process.RecoverAsync(s_id))).ShouldStartWith(error);
+            (await FailAsync(process.WriteAsync(s_id, 4))).ShouldStartWith(error);
+            await FailAsync(process.QueryAsync());
+        }
+    }
+}
