@@ -101,6 +101,7 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.TrimEvents => EtcdMethods.TrimEvents,
             CommandKind.MapJournal => EtcdMethods.MapJournal,
             CommandKind.PurgeJournal => EtcdMethods.PurgeJournal,
+            CommandKind.NoteDelete => EtcdMethods.NoteDelete,
             CommandKind.Put => s_put,
             CommandKind.DeleteRange => s_deleteRange,
             CommandKind.Txn => s_txn,

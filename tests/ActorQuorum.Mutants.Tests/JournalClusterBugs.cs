@@ -22,7 +22,9 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
         Bug("query overtakes a seal", new Edit(Slicing + "IndexMerge.cs", "_caughtUp.Contains(move.From)", "move.From >= 0")),
         Bug("recovery passes over lost events",
             new Edit(Slicing + "ChainReader.cs", "head < to && !toleratesHoles", "head < 0")),
-        Bug("shared key keeps an erased id", new Edit(Appends + "DeleteBatch.cs", "if (renames &&", "if (revision < 0 &&")),
+        Bug("recovery trusts a delete whose reason is lost",
+            new Edit(Slicing + "DeleteNotes.cs", "(own?.ModRevision ?? 0) < revision", "own?.ModRevision < 0")),
+        Bug("shared key keeps an erased id", new Edit(Appends + "DeleteBatch.cs", "if (canErase &&", "if (revision < 0 &&")),
         Bug("purge leaves the value files",
             new Edit(Node + "Actors/Upkeep/FilePurger.cs", "number => number <= old.LastNumber", "number => number < 0")),
     ];

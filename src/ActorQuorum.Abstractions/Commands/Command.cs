@@ -95,6 +95,9 @@ internal enum CommandKind : byte
 
     /// <summary>A query for a hash of the keys at a revision: etcd's HashKVRequest.</summary>
     HashKV = 30,
+
+    /// <summary>A command: the state of another cluster that a delete of events or snapshots relies on.</summary>
+    NoteDelete = 31,
 }
 
 /// <summary>
@@ -137,8 +140,8 @@ internal static class Command
     public static bool IsForLeader(ReadOnlyMemory<byte> query) =>
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
 
-    public static bool IsForJournal(CommandKind kind) => kind
-        is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents or CommandKind.MapJournal or CommandKind.PurgeJournal;
+    public static bool IsForJournal(CommandKind kind) => kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents
+        or CommandKind.MapJournal or CommandKind.PurgeJournal or CommandKind.NoteDelete;
 
     public static bool IsTxn(ReadOnlyMemory<byte> command) =>
         command.Length >= PrefixBytes && (CommandKind)command.Span[1] == CommandKind.Txn;

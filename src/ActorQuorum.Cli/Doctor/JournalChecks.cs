@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Doctor;
 
@@ -13,7 +14,6 @@ namespace ActorQuorum.Cli.Doctor;
 internal sealed class JournalChecks(EtcdClient etcd, TimeSpan timeout, Func<EtcdClient, Task<IReadOnlyList<Check>>> examine)
 {
     private const int MaxJournals = 100;
-    private const string DefaultPrefix = "actorquorum";
 
     private readonly HashSet<string> _examinedEndpoints = [];
 
@@ -50,7 +50,7 @@ internal sealed class JournalChecks(EtcdClient etcd, TimeSpan timeout, Func<Etcd
         }
         catch (QuorumException e)
         {
-            return e.Cause == FailureCause.NotPermitted ? [DefaultPrefix] : [];
+            return e.Cause == FailureCause.NotPermitted ? [PersistenceKeys.DefaultPrefix] : [];
         }
     }
 

@@ -26,8 +26,8 @@ internal sealed class JournalImport(JournalRouter router, string path)
     /// <summary>The events that the journal has already, or has deleted.</summary>
     public long Skipped { get; private set; }
 
-    /// <summary>The new ids that do not begin with sequence number 1. Their actors need a snapshot.</summary>
-    public long IncompleteIds { get; private set; }
+    /// <summary>The ids that lack some events, at their start or between two lines.</summary>
+    public HashSet<string> IncompleteIds { get; } = [];
 
     public async Task RunAsync()
     {
@@ -73,7 +73,7 @@ internal sealed class JournalImport(JournalRouter router, string path)
             if (number <= last) throw Invalid(line, $"follows event {last}. Keep the events of an id in their order, and each only once");
             if (isFirst && _heads[id] > 0 && number - 1 > _heads[id])
                 throw Invalid(line, $"would leave a hole, because the journal ends at event {_heads[id]}. Import the earlier events too");
-            if (isFirst && _heads[id] == 0 && number > 1) IncompleteIds++;
+            if (number - 1 > Math.Max(last, _heads[id])) IncompleteIds.Add(id);
             previous[id] = number;
         }
 

@@ -104,7 +104,10 @@ internal static class JournalOutput
     {
         if (format != OutputFormat.Json)
         {
-            Console.WriteLine($"Erased '{EventOutput.Name(persistenceId)}'. Events: {erased.Events}. Snapshots: {erased.Snapshots}.");
+            var name = EventOutput.Name(persistenceId);
+            Console.WriteLine(erased is { Events: 0, Snapshots: 0 }
+                ? $"'{name}' had no events and no snapshots. If you expected some, check the id and the endpoints."
+                : $"Erased '{name}'. Events: {erased.Events}. Snapshots: {erased.Snapshots}.");
             if (erased.HasLeftFiles) Console.WriteLine("The bytes have left the files of every member.");
             Console.WriteLine(erased.Remains);
             return;

@@ -63,7 +63,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         var share = await tool.VerifyAsync(tool.Current!.Parts[map.Find(Name)], default);
         Require(share!.Version == view.Version, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
         var router = program.CreateRouter(namesAll: true);
-        foreach (var id in ledger.Ids.Where((_, i) => i % 2 == 0)) await RecoverAsync(new(router, isUrgent: true), id);
+        foreach (var id in ledger.Ids) await RecoverAsync(new(router, isUrgent: true), id);
         IsDone = true;
     }
 
@@ -75,17 +75,20 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         Require(isNamed, "RestoresAreNamed", $"cluster {Name} is restored, but {what} has got: {error}");
     }
 
-    /// <summary>The writers delete no events of this id.</summary>
+    /// <summary>Events may be missing only if their delete belongs to the history that is left.</summary>
     private async Task RecoverAsync(ChainReader reader, string id)
     {
         var highest = await reader.ReadHighestAsync(id, default);
-        var expected = 1L;
+        List<long> numbers = [0];
         try
         {
             await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
-                foreach (var next in page)
-                    Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
-            Require(expected == highest + 1, "JournalsHaveNoHoles", $"'{id}' lacks event {expected} of {highest}");
+                numbers.AddRange(page.Select(next => next.SequenceNr));
+            foreach (var (previous, next) in numbers.Zip([.. numbers.Skip(1), highest + 1]))
+            {
+                var isComplete = next == previous + 1 || ledger.WasDeleted(id, next - 1, highest);
+                Require(isComplete, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next}, and ends at {highest}");
+            }
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {

@@ -10,6 +10,7 @@ internal sealed class EventLedger(ClusterSet clusters)
 
     private readonly Dictionary<(string Id, long SequenceNr), long> _serials = [];
     private readonly Dictionary<string, long> _deletedTo = [];
+    private readonly List<(string Id, long To, long Head)> _deletes = [];
     private long _serial;
 
     /// <summary>Each seed has other ids, and so other slices. One is so long that its name is a hash.</summary>
@@ -49,7 +50,15 @@ internal sealed class EventLedger(ClusterSet clusters)
         _serials.TryAdd((id, next.SequenceNr), next.Timestamp) || _serials[(id, next.SequenceNr)] == next.Timestamp,
         "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
 
-    public void BeginDelete(string id, long to) => _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), to);
+    public void BeginDelete(string id, long to, long head)
+    {
+        _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), to);
+        _deletes.Add((id, to, head));
+    }
+
+    /// <summary>Whether a writer has deleted an event while it relied on no later head than this one.</summary>
+    public bool WasDeleted(string id, long sequenceNr, long head) =>
+        _deletes.Exists(delete => delete.Id == id && delete.To >= sequenceNr && delete.Head <= head);
 
     /// <summary>Returns the highest sequence number. The recovery must have every event that was known when it began.</summary>
     public async Task<long> RecoverAsync(

@@ -70,7 +70,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         heads[id] = Acknowledge(id, events);
         if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || clusters.Random.Below(6) > 0) return;
         var to = heads[id] - clusters.Random.Below(6);
-        ledger.BeginDelete(id, to);
+        ledger.BeginDelete(id, to, heads[id]);
         await reader.DeleteAsync(id, to, mayExceed: null, default);
         await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, to, default))
             Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");

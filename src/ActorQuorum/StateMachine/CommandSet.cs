@@ -41,6 +41,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.PutBatch] = FeatureLevel.PutBatches,
         [CommandKind.MapJournal] = FeatureLevel.JournalClusters,
         [CommandKind.PurgeJournal] = FeatureLevel.JournalClusters,
+        [CommandKind.NoteDelete] = FeatureLevel.JournalClusters,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>

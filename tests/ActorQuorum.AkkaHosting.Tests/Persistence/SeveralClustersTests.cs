@@ -156,7 +156,7 @@ public sealed class SeveralClustersTests(SharedNode shared) : IAsyncLifetime
 
         (erased.Events, erased.Snapshots, erased.HasLeftFiles).ShouldBe((3, 2, true));
         erased.Remains.ShouldStartWith("Backups, exports and mirrors of cluster 'first' and cluster 'second' from before 20");
-        (await _plugins.GetKeyKindsAsync()).ShouldBe("pwxy");
+        (await _plugins.GetKeyKindsAsync()).ShouldBe("wxyz");
         (await _plugins.ReplayAsync(s_moving)).Highest.ShouldBe(0);
         (await _plugins.LoadAsync(s_moving)).ShouldBeNull();
     }

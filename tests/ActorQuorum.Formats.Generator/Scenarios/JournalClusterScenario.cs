@@ -22,6 +22,10 @@ internal static class JournalClusterScenario
 
         // The shared index keys are named after this id.
         await RunAsync("erase", s_ids[^1], "--yes");
+
+        // Notes a delete of the second id in the journal "actorquorum".
+        byte[] note = [1, 11, .. "actorquorum"u8, 2, 1, (byte)s_ids[1][0], 1, 0];
+        await JournalScenario.CallAsync("NoteDelete", note);
         await RunAsync("grow", "third", Ports.Client(3));
         while (await History.ReadAsync(workspace[1]) is [var newest, var oldest, ..] && !oldest.EndsWith(newest, StringComparison.Ordinal))
             await Task.Delay(1000);

@@ -9,7 +9,6 @@ internal static class JournalScenario
     public static async Task RunAsync(Build build, ExampleSet examples)
     {
         using var workspace = new Workspace(build);
-        using var http = new HttpClient { DefaultRequestVersion = new(2, 0), DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
         workspace.Configure(1, [1], "storage.segment-size = 64KiB");
         await workspace.StartAsync(1);
         await workspace.RunAsync("put", "app/counter", "1", "--endpoints", Ports.Client(1));
@@ -48,11 +47,18 @@ internal static class JournalScenario
         // Also waits for the compaction.
         async Task SendAsync(string method, byte[] batch, int revision)
         {
-            using var call = new ByteArrayContent([0, 0, 0, 0, (byte)(batch.Length + 2), 0x0a, (byte)batch.Length, .. batch]);
-            call.Headers.ContentType = new("application/grpc");
-            using var answer = await http.PostAsync($"http://{Ports.Client(1)}/actorquorum.v1.Writes/{method}", call);
-            if (answer.TrailingHeaders.GetValues("grpc-status").Single() != "0") throw new InvalidOperationException($"{method} failed.");
+            await CallAsync(method, batch);
             while ((await History.ReadAsync(workspace[1]))[1] != $"oldest readable revision {revision}") await Task.Delay(1000);
         }
+    }
+
+    /// <summary>Sends a short command of a journal to the first node.</summary>
+    public static async Task CallAsync(string method, byte[] batch)
+    {
+        using var http = new HttpClient { DefaultRequestVersion = new(2, 0), DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact };
+        using var call = new ByteArrayContent([0, 0, 0, 0, (byte)(batch.Length + 2), 0x0a, (byte)batch.Length, .. batch]);
+        call.Headers.ContentType = new("application/grpc");
+        using var answer = await http.PostAsync($"http://{Ports.Client(1)}/actorquorum.v1.Writes/{method}", call);
+        if (answer.TrailingHeaders.GetValues("grpc-status").Single() != "0") throw new InvalidOperationException($"{method} failed.");
     }
 }

@@ -36,6 +36,8 @@ internal static class StoreTargets
 
     private static byte[] PurgeSample => [0, 3, (byte)CommandKind.PurgeJournal, 1, 1, .. "j"u8, 1];
 
+    private static byte[] NoteSample => [0, 3, (byte)CommandKind.NoteDelete, 1, 1, .. "j"u8, 2, 1, .. "a"u8, 1, 5];
+
     private static byte[] MapSample
     {
         get
@@ -47,7 +49,7 @@ internal static class StoreTargets
 
     /// <summary>An invalid command must produce an error result, because an exception would stop all nodes.</summary>
     public static FuzzTarget Commands { get; } = new(
-        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample, PurgeSample, MapSample], static bytes =>
+        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample, PurgeSample, NoteSample, MapSample], static bytes =>
     {
         if (bytes.Length == 0) return;
         var store = NewStore(withUsers: bytes[0] % 2 == 1);

@@ -45,9 +45,17 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes)
         router.RunAsync(
             async view =>
             {
-                foreach (var part in view.GetChain(KeyName.Of(persistenceId)).Reverse())
+                var id = KeyName.Of(persistenceId);
+                await router.ConfirmAsync(view, view.GetOwner(id), cancellationToken).ConfigureAwait(false);
+                foreach (var part in view.GetChain(id).Reverse())
                 {
-                    await router.ConfirmAsync(view, part, cancellationToken).ConfigureAwait(false);
+                    if (part != view.GetOwner(id))
+                    {
+                        await router.ConfirmAsync(view, part, cancellationToken).ConfigureAwait(false);
+                        if (!await Open(part).HasAsync(persistenceId, criteria, cancellationToken).ConfigureAwait(false)) continue;
+                        await DeleteNotes.WriteAsync(view, part, id, cancellationToken).ConfigureAwait(false);
+                    }
+
                     await Open(part).DeleteAsync(persistenceId, criteria, cancellationToken).ConfigureAwait(false);
                 }
 

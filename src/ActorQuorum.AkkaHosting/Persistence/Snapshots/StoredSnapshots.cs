@@ -63,6 +63,9 @@ internal sealed class StoredSnapshots(QuorumStore store, StoreReader loader, Per
         }
     }
 
+    public ValueTask<bool> HasAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
+        FindAsync(_reader, persistenceId, criteria, cancellationToken).AnyAsync(cancellationToken);
+
     public async Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
         await foreach (var (entry, manifest) in FindAsync(_reader, persistenceId, criteria, cancellationToken).ConfigureAwait(false))

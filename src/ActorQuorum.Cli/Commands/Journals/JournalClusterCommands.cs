@@ -29,8 +29,7 @@ internal static class JournalClusterCommands
                 JournalOutput.Print(clusters, journal.Format);
             }
 
-            if (clusters.Select(cluster => cluster.Problem?.Message).OfType<string>().ToList() is [_, ..] problems)
-                throw new CommandFailedException(ExitCode.Failed, string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
+            RequireServing(clusters);
         });
     }
 
@@ -54,10 +53,12 @@ internal static class JournalClusterCommands
         command.Add(relieves);
         var options = new JournalOptions(OutputFormat.Table)
         {
+            NotesEmptyJournal = true,
             FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstName and var added ? (added, List(parsed)) : null,
         };
         return options.Attach(command, async (parsed, journal) =>
         {
+            RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), List(parsed));
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
             await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', List(parsed)), parsed.GetValue(relieves), default);
             JournalOutput.Print(JournalSurvey.Describe(journal.Router.Current!), journal.Format);
@@ -86,10 +87,26 @@ internal static class JournalClusterCommands
                 + "If that cluster replaces another one, the other must have stopped for good.");
             var recorded = List(parsed) is { } list ? string.Join(',', list) : null;
             await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
-            JournalOutput.Print(await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None), journal.Format);
+            var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
+            JournalOutput.Print(clusters, journal.Format);
+            RequireServing(clusters);
         });
 
         string[]? List(ParseResult parsed) =>
             parsed.GetValue(endpoints) is { } text ? JournalOptions.ParseEndpoints("the cluster", text) : null;
+    }
+
+    private static void RequireServing(List<JournalClusterStatus> clusters)
+    {
+        if (clusters.Select(cluster => cluster.Problem?.Message).OfType<string>().ToList() is [_, ..] problems)
+            throw new CommandFailedException(ExitCode.Failed, string.Join(" ", problems.Select(text => $"{text.TrimEnd('.')}.")));
+    }
+
+    /// <summary>A second run names the same cluster, so it has at least one of the recorded endpoints.</summary>
+    private static void RequireNewName(JournalMap? map, string name, string[] endpoints)
+    {
+        var recorded = map?.Find(name) is >= 0 and var number ? map.Clusters[number].Endpoints : "";
+        if (recorded.Length == 0 || recorded.Split(',').Intersect(endpoints).Any()) return;
+        throw new CommandFailedException(ExitCode.Usage, $"the journal has a cluster '{name}' at {recorded}. Choose another name.");
     }
 }

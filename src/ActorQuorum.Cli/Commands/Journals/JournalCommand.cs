@@ -149,13 +149,10 @@ internal static class JournalCommand
                     ? "--after needs an offset that this command has printed, or a sequence number after an id."
                 : null;
             if (mistake is not null) throw new CommandFailedException(ExitCode.Usage, mistake);
-            if (id is not null && (await journal.Browser.SummarizeAsync(id)).Highest is var highest)
-            {
-                if (highest == 0 && !isLive)
-                    throw new CommandFailedException(ExitCode.Failed, $"'{EventOutput.Name(id)}' has no events. Try: aq journal list");
-                after ??= highest - last;
-            }
-
+            var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
+            if (id is not null && highest == 0 && !isLive)
+                throw new CommandFailedException(ExitCode.Failed, $"'{EventOutput.Name(id)}' has no events. Try: aq journal list");
+            after ??= highest - last;
             var (queries, count) = (journal.Query(isLive), 0L);
             var output = new EventOutput(stream, isExact ? OutputFormat.Json : journal.Format, hasOffsets: id is null, isExact);
             var pages = id is not null ? queries.ByPersistenceIdAsync(id, Math.Min(after ?? 0, long.MaxValue - 1) + 1, long.MaxValue)
@@ -170,6 +167,13 @@ internal static class JournalCommand
                 }
 
                 await stream.FlushAsync();
+            }
+
+            if (isExact && after is null && count < highest)
+            {
+                ErrorLine.Write(
+                    $"The file has only {count} of the events 1 to {highest}, and no snapshots. The others are deleted or lost. "
+                    + "If you erase the id and import this file, its actor recovers without them.");
             }
 
             return count;

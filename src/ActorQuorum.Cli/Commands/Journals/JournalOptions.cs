@@ -20,13 +20,11 @@ internal sealed record OpenJournal(JournalRouter Router, OutputFormat Format, Ti
 /// <summary>The options that all journal commands have. It connects to the journal, and turns its errors into exit codes.</summary>
 internal sealed class JournalOptions(OutputFormat defaultFormat)
 {
-    private const string DefaultPrefix = "actorquorum";
-
     private readonly ClientOptions _client = new(defaultFormat);
 
     private readonly Option<string?> _prefix = new("--key-prefix")
     {
-        Description = $"The journal [default: {DefaultPrefix}].", HelpName = "NAME",
+        Description = $"The journal [default: {PersistenceKeys.DefaultPrefix}].", HelpName = "NAME",
     };
 
     private readonly Option<string[]> _clusters = new("--cluster")
@@ -37,6 +35,9 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
 
     /// <summary>Whether the command says so if the journal has no keys.</summary>
     public bool NotesEmptyJournal { get; init; }
+
+    /// <summary>Whether it fails instead. A mistyped prefix must not pass for a success.</summary>
+    public bool RefusesEmptyJournal { get; init; }
 
     /// <inheritdoc cref="JournalRouter.ToleratesEmptyFirst"/>
     public bool IsTolerant { get; init; }
@@ -54,7 +55,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         _client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var prefix = parsed.GetValue(_prefix) ?? DefaultPrefix;
+            var prefix = parsed.GetValue(_prefix) ?? PersistenceKeys.DefaultPrefix;
             if (!PersistenceKeys.IsName(prefix))
                 throw new CommandFailedException(ExitCode.Usage, $"--key-prefix: {PersistenceKeys.NameRule}.");
             var clusters = GetClusters(parsed);
@@ -62,13 +63,14 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
             try
             {
                 using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), clusters, IsTolerant);
-                if (NotesEmptyJournal) await NoteIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
+                if (NotesEmptyJournal || RefusesEmptyJournal) await NoteIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
                 await run(parsed, new(connection.Router, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed)));
                 return ExitCode.Ok;
             }
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException)
             {
-                throw new CommandFailedException(GetExitCode(e), e.Message.Replace(EtcdClient.NoUserMessage, EtcdClient.NoUserAdvice), e);
+                var message = e.Message.Split(EtcdClient.NoUserMessage) is [var cluster, _] ? cluster + EtcdClient.NoUserAdvice : e.Message;
+                throw new CommandFailedException(GetExitCode(e), message, e);
             }
         });
         return command;
@@ -81,7 +83,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         _ => ExitCode.Failed,
     };
 
-    private static async Task NoteIfEmptyAsync(StoreReader reader, PersistenceKeys keys)
+    private async Task NoteIfEmptyAsync(StoreReader reader, PersistenceKeys keys)
     {
         if (await reader.FindFirstAsync(keys.All, CancellationToken.None) is not null) return;
         List<string> others = [];
@@ -95,7 +97,9 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         }
 
         var advice = others.Count == 0 ? "" : $" Pass --key-prefix to choose another one: {string.Join(", ", others)}.";
-        ErrorLine.Write($"The journal '{keys.Prefix}' is empty.{advice}");
+        var note = $"The journal '{keys.Prefix}' is empty.{advice}";
+        if (RefusesEmptyJournal) throw new CommandFailedException(ExitCode.Failed, note);
+        ErrorLine.Write(note);
     }
 
     private Dictionary<string, string[]> GetClusters(ParseResult parsed)

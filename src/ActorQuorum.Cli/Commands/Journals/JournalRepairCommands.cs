@@ -20,13 +20,14 @@ internal static class JournalRepairCommands
         var command = new DocumentedCommand(
             "erase", "Removes a persistence id with its events, snapshots and index entries. After an interruption, run it again.",
             "aq journal erase alice", "aq journal erase alice --wait --yes") { id, waits, confirmation.Option };
-        return new JournalOptions(OutputFormat.Simple) { NotesEmptyJournal = true }.Attach(command, async (parsed, journal) =>
+        return new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true }.Attach(command, async (parsed, journal) =>
         {
             var persistenceId = parsed.GetRequiredValue(id);
             confirmation.Require(parsed, $"This removes all events and snapshots of '{EventOutput.Name(persistenceId)}' for good.");
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
-                OnWaiting = (cluster, members) => ErrorLine.Write($"Waiting for {string.Join(", ", members)} of cluster '{cluster}'."),
+                OnWaiting = (cluster, members) => ErrorLine.Write(
+                    $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. A member that is down must return, or be removed."),
             };
             JournalOutput.Print(persistenceId, await eraser.EraseAsync(parsed.GetValue(waits), CancellationToken.None), journal.Format);
         });
@@ -42,8 +43,13 @@ internal static class JournalRepairCommands
         {
             var import = new JournalImport(journal.Router, parsed.GetRequiredValue(file));
             await import.RunAsync();
-            if (import.IncompleteIds > 0)
-                ErrorLine.Write($"Ids that do not begin with event 1: {import.IncompleteIds}. The file has no snapshots for them.");
+            if (import.IncompleteIds.Count > 0)
+            {
+                ErrorLine.Write(
+                    $"Ids with missing sequence numbers: {import.IncompleteIds.Count}, such as "
+                    + $"'{EventOutput.Name(import.IncompleteIds.First())}'. An actor needs a snapshot in place of deleted events.");
+            }
+
             if (journal.Format != OutputFormat.Json)
             {
                 Console.WriteLine($"Events imported: {import.Imported}. Stored or deleted before: {import.Skipped}.");
@@ -54,7 +60,7 @@ internal static class JournalRepairCommands
             {
                 json.WriteNumber("events", import.Imported);
                 json.WriteNumber("skipped", import.Skipped);
-                json.WriteNumber("incomplete_ids", import.IncompleteIds);
+                json.WriteNumber("incomplete_ids", import.IncompleteIds.Count);
             }));
         });
     }

@@ -89,18 +89,19 @@ internal sealed class FilePurger
 
     private void Look(WriteAheadLog log, OldFiles old)
     {
-        var hasOldEntries = true;
-        var hasOldValues = true;
+        var hasOldSegment = true;
+        var hasOtherFiles = true;
         Run(
             () =>
             {
-                hasOldEntries = log.HasSegmentUpTo(old.LastSegment) || HasSnapshotUpTo(old.LastIndex);
-                hasOldValues = _node.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
+                hasOldSegment = log.HasSegmentUpTo(old.LastSegment);
+                hasOtherFiles = HasSnapshotUpTo(old.LastIndex)
+                    || _node.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
             },
             () =>
             {
-                if (hasOldEntries) TrimLog(old);
-                else if (!hasOldValues) End();
+                if (hasOldSegment || (_disk.Snapshots.Newest?.Header.Index ?? 0) <= old.LastIndex) TrimLog(old);
+                else if (!hasOtherFiles) End();
             });
     }
 

@@ -52,13 +52,23 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
         KeyName id, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        foreach (var (part, first, last) in await FindAsync(id, from, to, ToleratesHoles, cancellationToken).AnyContext())
+        var stretches = await FindAsync(id, from, to, ToleratesHoles, cancellationToken).AnyContext();
+        var hasFirstEvent = false;
+        foreach (var (part, first, last) in stretches)
         {
-            await foreach (var page in GetReader(part).ReadAsync(id, first, last, cancellationToken).AnyContext()) yield return page;
+            await foreach (var page in GetReader(part).ReadAsync(id, first, last, cancellationToken).AnyContext())
+            {
+                hasFirstEvent |= page is [var next, ..] && next.SequenceNr == stretches[0].First;
+                yield return page;
+            }
 
             // An empty cluster at the same address would have answered without events.
             if (part.IsMapped) await router.VerifyAsync(part, cancellationToken).AnyContext();
         }
+
+        // Only a recovery builds a state on the events, and so depends on the deleted ones.
+        if (isUrgent && !hasFirstEvent && stretches is [var oldest, ..] && router.Current is { } view && oldest.Part != view.GetOwner(id))
+            await DeleteNotes.CheckAsync(view, id, cancellationToken).AnyContext();
     }
 
     /// <summary>Returns the offset of an event within its cluster, or null if it is deleted or damaged.</summary>
@@ -74,7 +84,17 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         var id = KeyName.Of(persistenceId);
         to = EventDeleter.Limit(to, await ReadHighestAsync(persistenceId, cancellationToken).AnyContext(), mayExceed);
         foreach (var (part, _, last) in await FindAsync(id, 1, to, toleratesHoles: true, cancellationToken).AnyContext())
+        {
+            var view = router.Current!;
+            if (part.IsMapped && part != view.GetOwner(id))
+            {
+                var records = router.Keys.Records(id, 0);
+                if (await new StoreReader(part.Other).FindFirstAsync(records, cancellationToken).AnyContext() is null) continue;
+                await DeleteNotes.WriteAsync(view, part, id, cancellationToken).AnyContext();
+            }
+
             await new EventDeleter(part.Other, router.Keys).DeleteAsync(id, last, cancellationToken).AnyContext();
+        }
     }
 
     private QuorumStore GetStore(JournalPart part) => isUrgent ? part.Urgent : part.Other;

@@ -8,8 +8,6 @@ namespace ActorQuorum.Journals.Slicing;
 /// <summary>Removes a persistence id from all clusters. After an interruption, it can run again.</summary>
 internal sealed class IdEraser(JournalRouter router, string persistenceId)
 {
-    private const int FirstPageKeys = 32;
-
     private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(500);
 
     private readonly KeyName _id = KeyName.Of(persistenceId);
@@ -37,6 +35,19 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private static QuorumException IsRunning(string change) =>
         new(QuorumError.Refused, $"its actor has {change} meanwhile. Stop the actor, and erase it again");
 
+    /// <summary>A damaged value must not keep the rest from being erased. Its chunks cannot be found any more.</summary>
+    private static Guid? FindUpload(KeyValue stored, bool isMarker)
+    {
+        try
+        {
+            return isMarker ? new PackedReader(stored).Id() : SnapshotManifest.Decode(stored).Upload;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>The oldest cluster goes first. After an interruption, a recovery then fails, and does not return an old state.</summary>
     private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
@@ -55,7 +66,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         {
             try
             {
-                if (revision == 0) revision = JournalPurge.ReadRevision((await SendAsync().AnyContext()).Span);
+                if (revision == 0) revision = RevisionAnswer.Read(await SendAsync().AnyContext());
                 var unfinished = JournalPurge.ReadReport((await SendAsync().AnyContext()).Span);
                 if (unfinished.Count == 0) return;
                 if (!unfinished.SequenceEqual(reported)) OnWaiting?.Invoke(part.Name, unfinished);
@@ -97,11 +108,14 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             searchesIndexes = true;
         }
 
-        if (searchesIndexes) await EraseEntriesAsync(reader, deleter, revision, cancellationToken).AnyContext();
+        if (searchesIndexes) await new IndexSearch(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
         var last = new TxnRequest
         {
             Compare = { Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0) },
-            Success = { Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)) },
+            Success =
+            {
+                Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)), Txn.Delete(_keys.Note(_id)),
+            },
         };
         _events += events;
         if (!(await part.Other.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
@@ -112,13 +126,13 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     {
         var reader = new StoreReader(part.Other);
         if ((await reader.GetAsync(_keys.Upload(_id), cancellationToken).AnyContext()).Entry is { } marker)
-            await DeleteAsync(marker, new PackedReader(marker).Id()).AnyContext();
+            await DeleteAsync(marker, FindUpload(marker, isMarker: true)).AnyContext();
         var manifests = PersistenceKeys.WithPrefix(_keys.Key('s', _id.Span));
         await foreach (var page in reader.ReadPagesAsync(manifests, 1, cancellationToken).AnyContext())
         {
             foreach (var manifest in page)
             {
-                await DeleteAsync(manifest, SnapshotManifest.Decode(manifest).Upload).AnyContext();
+                await DeleteAsync(manifest, FindUpload(manifest, isMarker: false)).AnyContext();
                 _snapshots++;
             }
         }
@@ -130,31 +144,5 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             if (!(await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
                 throw IsRunning("changed a snapshot");
         }
-    }
-
-    /// <summary>Reads all indexes for entries up to a revision that name the id. Deletes of version 0.9 have left some.</summary>
-    private async Task EraseEntriesAsync(StoreReader reader, EventDeleter deleter, long revision, CancellationToken cancellationToken)
-    {
-        foreach (var start in new[] { _keys.AllIndex, _keys.Key('t') })
-        {
-            var pages = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(start), FirstPageKeys, cancellationToken);
-            await foreach (var page in pages.AnyContext())
-            {
-                var found = page.Where(stored => stored.CreateRevision <= revision).SelectMany(FindEntries);
-                await deleter.FlushAsync(new(_keys, _id, [.. found]), cancellationToken).AnyContext();
-            }
-        }
-    }
-
-    private IEnumerable<DeletedEntry> FindEntries(KeyValue stored)
-    {
-        if (stored.Key.Span.IndexOf(_id.Span) < 0 && stored.Value.Span.IndexOf(_id.Span) < 0) return [];
-        var isTagged = !stored.Key.Span.StartsWith(_keys.AllIndex.Span);
-        var tag = isTagged ? KeyName.AtStartOf(stored.Key.Memory[_keys.AllIndex.Length..]) : default;
-        var index = _keys.Index(tag);
-        var epoch = PersistenceKeys.GetEpoch(index, stored.Key);
-        return SharedEntry.Read(index, stored).Append(SharedEntry.ReadName(index, stored))
-            .Where(entry => entry.Id.Span.SequenceEqual(_id.Span))
-            .Select(entry => new DeletedEntry(tag, epoch, entry.Revision, entry.LastSequenceNr));
     }
 }

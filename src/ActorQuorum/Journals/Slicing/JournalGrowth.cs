@@ -48,7 +48,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         var (view, failures) = await router.SurveyAsync(part => router.LearnAsync(part, cancellationToken), cancellationToken).AnyContext();
         if (Array.Find(failures, failure => failure is not null) is { } failed) throw failed;
         var map = view.Map
-            ?? throw Refuse($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, name another one");
+            ?? throw Refuse($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
         var number = FindCluster(map, name);
         await view.Parts[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
         if (await router.LearnAsync(view.Parts[number], cancellationToken).AnyContext() is null)
@@ -92,7 +92,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         if (share is not null && (await router.RequireAllAsync(cancellationToken).AnyContext()).Version != (stored?.Version ?? 0)) return;
         if (share is null && hasData) throw ClusterErrors.ForeignData(added);
         if (share is not null && share.JournalId != map.JournalId) throw ClusterErrors.OtherJournal(added);
-        if (share is not null && map.Find(share.Id) >= 0) throw ClusterErrors.Swapped(added, map, share);
+        if (share is not null && map.Find(share.Id) is >= 0 and var known)
+            throw Refuse($"the endpoints of '{wanted.Name}' lead to cluster '{map.Clusters[known].Name}'. Start a new cluster for it");
         if (stored is null)
         {
             // This changes nothing, but it needs the same feature level and permission as the later steps.
@@ -114,6 +115,8 @@ internal sealed class JournalGrowth(JournalRouter router)
     {
         while (View is { Map.NextMove: { } move } view)
         {
+            // The plan must outlast a restore of the source, so that the seal can be made again.
+            await view.Parts[move.To].ChangeAsync(MapStep.Update, view.Map, cancellationToken).AnyContext();
             await DecideAsync(view.Parts[move.From], MapStep.Seal, view.Map, cancellationToken).AnyContext();
             if (View == view) throw Refuse($"cluster '{view.Parts[move.From].Name}' has not sealed its slices. Run the command again");
             await View.Parts[move.To].ChangeAsync(MapStep.Update, View.Map!, cancellationToken).AnyContext();

@@ -55,25 +55,27 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
 
     /// <param name="index">The index.</param>
     /// <param name="revision">The new revision.</param>
-    /// <param name="renames">Whether a shared key that names a deleted entry gets another name. An erased id must not stay in it.</param>
+    /// <param name="canErase">
+    /// Whether ids can be erased. A shared key must then lose the name of a deleted entry. And an id can begin again, so only the revision
+    /// tells its old records from its new ones.
+    /// </param>
     /// <exception cref="InvalidDataException">A stored value is damaged. All are read before the first change.</exception>
-    public WriteOutcome Apply(IKeyIndex index, long revision, bool renames)
+    public WriteOutcome Apply(IKeyIndex index, long revision, bool canErase)
     {
         OrderedDictionary<KeyVersion, List<IndexEntry>> changes = new(KeyVersion.Identity);
         Dictionary<KeyVersion, DeletedEntry> misnamed = new(KeyVersion.Identity);
         foreach (var entry in Entries)
         {
-            if (entry.Tag.Span.IsEmpty && index.TryFind(Keys.Record(Id, entry.LastSequenceNr).Span, out var record))
-                changes[record.Newest] = [];
-            if (index.TryFind(GetKey(entry), out var own))
+            if (entry.Tag.Span.IsEmpty && Find(Keys.Record(Id, entry.LastSequenceNr).Span, entry) is { } record) changes[record] = [];
+            if (Find(GetKey(entry), entry) is { } own)
             {
-                changes[own.Newest] = [];
+                changes[own] = [];
             }
             else if (FindShared(index, entry) is { ValueLength: <= MaxSharedBytes } shared)
             {
                 var rest = changes.GetValueOrDefault(shared) ?? SharedEntry.Decode(shared.Key, shared.Value, entry.Epoch, entry.Revision);
                 var removed = rest.RemoveAll(other => other.Names(Id, entry.LastSequenceNr));
-                if (renames && shared.HasKey(GetSharedKey(entry, Id, entry.LastSequenceNr))) misnamed[shared] = entry;
+                if (canErase && shared.HasKey(GetSharedKey(entry, Id, entry.LastSequenceNr))) misnamed[shared] = entry;
                 if (removed > 0 || misnamed.ContainsKey(shared)) changes[shared] = rest;
             }
         }
@@ -94,6 +96,9 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         }
 
         return new(null, HasChanged: changes.Count > 0);
+
+        KeyVersion? Find(ReadOnlySpan<byte> key, DeletedEntry entry) =>
+            index.TryFind(key, out var found) && (!canErase || found.Newest.CreateRevision == entry.Revision) ? found.Newest : null;
     }
 
     private static DeletedEntry ReadEntry(ref PackedReader reader, ReadOnlyMemory<byte> request) =>

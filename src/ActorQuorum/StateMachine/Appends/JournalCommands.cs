@@ -20,6 +20,7 @@ internal static class JournalCommands
         CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Keys,
         CommandKind.MapJournal => MapChange.Read(request)?.Keys,
         CommandKind.PurgeJournal => JournalPurge.Read(request)?.Keys,
+        CommandKind.NoteDelete => DeleteNote.Read(request)?.Keys,
         _ => RecordTrim.Read(request)?.Keys,
     };
 
@@ -34,9 +35,10 @@ internal static class JournalCommands
             var outcome = kind switch
             {
                 CommandKind.Append => Append(index, request, revision, knowsClusters),
-                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, renames: knowsClusters),
+                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, canErase: knowsClusters),
                 CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision),
                 CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
+                CommandKind.NoteDelete => DeleteNote.Read(request)?.Apply(index, revision),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
             return outcome ?? new(Refusal.MalformedMessage);

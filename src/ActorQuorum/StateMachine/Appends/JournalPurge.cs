@@ -41,8 +41,6 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
         return (byte[])[.. command.Span, .. report.Written];
     }
 
-    public static long ReadRevision(ReadOnlySpan<byte> firstAnswer) => new PackedReader(default, firstAnswer).Number();
-
     public static List<string> ReadReport(ReadOnlySpan<byte> answer)
     {
         var reader = new PackedReader(default, answer);
@@ -56,8 +54,7 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
     /// <summary>A compaction keeps the tombstones of its own revision, so it needs a later one. A full store refuses a plain put.</summary>
     public WriteOutcome Begin(IKeyIndex index, long revision)
     {
-        index.Put(Keys.Key('p').Span, PackedWriter.Empty.Memory, revision);
-        var answer = new PackedWriter().Number(revision).Written.ToArray();
-        return new(null, new(answer.Length, answer), HasChanged: true);
+        index.Put(Keys.Key('z').Span, PackedWriter.Empty.Memory, revision);
+        return RevisionAnswer.Create(revision);
     }
 }

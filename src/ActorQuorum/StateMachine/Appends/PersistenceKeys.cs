@@ -9,6 +9,8 @@ namespace ActorQuorum.StateMachine.Appends;
 /// <summary>Builds the keys of one plugin instance. docs/internals/formats.md describes them.</summary>
 internal sealed class PersistenceKeys
 {
+    public const string DefaultPrefix = "actorquorum";
+
     public const string NameRule = "use 1 to 64 letters, digits, dots, hyphens and underscores";
     public const int MaxKeyBytes = 240;
     public const char ShareLetter = 'x';
@@ -45,10 +47,10 @@ internal sealed class PersistenceKeys
     /// <summary>The key of the <see cref="JournalShare"/>. It follows <see cref="LastWrite"/>. One cluster alone has none.</summary>
     public ByteString Share => field ??= Key(ShareLetter);
 
-    /// <summary>The key of the <see cref="JournalMap"/>. It is the last key of the journal.</summary>
+    /// <summary>The key of the <see cref="JournalMap"/>. It follows <see cref="Share"/>.</summary>
     public ByteString Map => field ??= Key('y');
 
-    /// <summary>All keys except <see cref="Share"/> and <see cref="Map"/>.</summary>
+    /// <summary>The keys of events and snapshots. They come before <see cref="Share"/>.</summary>
     public KeyInterval Data => new(_root, Share.Memory);
 
     /// <summary>The prefix of the index of all events.</summary>
@@ -109,6 +111,9 @@ internal sealed class PersistenceKeys
 
     /// <summary>The number is inverted, so that the newest snapshot comes first.</summary>
     public ByteString Snapshot(KeyName id, long sequenceNr) => Key('s', id.Span, long.MaxValue - sequenceNr);
+
+    /// <summary>The key of a <see cref="DeleteNote"/>.</summary>
+    public ByteString Note(KeyName id) => Key('d', id.Span);
 
     public ByteString Upload(KeyName id) => Key('u', id.Span);
 

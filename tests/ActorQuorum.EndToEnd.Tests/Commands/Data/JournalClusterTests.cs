@@ -36,6 +36,10 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await CliProcess.SucceedAsync("journal", "list", "-o", "table", "--endpoints", Second.Endpoints)).Output
             .ShouldMatch(@"^bob +highest 2, writes 2,|\nbob +highest 2, writes 2,");
         FindFilesWith("top secret").ShouldNotBeEmpty();
+        (await RefuseAsync("journal grow second 127.0.0.1:1")).ShouldContain("Choose another name");
+        (await RefuseAsync($"journal grow third {Second.Endpoints}")).ShouldContain("lead to cluster 'second'");
+        (await RefuseAsync("journal erase bob --yes --key-prefix typo")).ShouldContain("'typo' is empty");
+        (await RunAsync("journal erase nobody --yes")).ShouldStartWith("'nobody' had no events");
 
         (await RunAsync("journal erase bob --wait --yes")).ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe bytes have left");
         FindFilesWith("top secret").ShouldBeEmpty();
@@ -47,6 +51,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         doctor.Output.ShouldMatch("(?s)failed +journal .*second/.*cluster 'second' was restored");
         (await CliProcess.RunAsync("journal", "show", "bob", "--endpoints", First.Endpoints)).Errors
             .ShouldContain("'second' was restored");
+        (await RefuseAsync("journal accept first --yes")).ShouldContain("'second' was restored");
         (await RunAsync("journal accept second --yes -o simple")).ShouldNotContain("failed");
         (await ImportAsync(Line("bob", 1, "again"))).ShouldStartWith("Events imported: 1.");
     }
@@ -72,6 +77,9 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await FailAsync(Line("ä", 3, "gap"))).ShouldContain("would leave a hole");
         (await FailAsync(lines[1].Replace("\"n\":1", "\"n\":2"))).ShouldContain("\"payload\" and \"payload_base64\" differ");
         (await RunAsync("journal list")).ShouldNotContain("new");
+        await ImportAsync(Line("late", 3, "third"));
+        (await CliProcess.SucceedAsync("journal", "export", $"{copied}2", "late", "--endpoints", First.Endpoints)).Errors
+            .ShouldContain("only 1 of the events 1 to 3");
 
         static string WithoutOffset(string line) => line[line.IndexOf("\"persistence_id\"", StringComparison.Ordinal)..];
 
@@ -125,6 +133,13 @@ public sealed class JournalClusterTests : IAsyncLifetime
         var file = Path.Combine(First.Folder, "events");
         await File.WriteAllLinesAsync(file, lines);
         return await RunAsync("journal import", file);
+    }
+
+    private async Task<string> RefuseAsync(string line)
+    {
+        var run = await CliProcess.RunAsync([.. line.Split(), "--endpoints", First.Endpoints, "--timeout", "60s"]);
+        run.ExitCode.ShouldNotBe(0, run.ToString());
+        return run.Errors;
     }
 
     private async Task<string> RunAsync(string line, params string[] more) =>

@@ -152,7 +152,7 @@ public sealed class GrowthTests
 
         await _rig.AddAsync("b");
         _rig["again"] = _rig["b"];
-        (await FailAsync("again")).ShouldContain("its endpoints lead to cluster 'b'");
+        (await FailAsync("again")).ShouldContain("lead to cluster 'b'");
 
         async Task<string> FailAsync(string name, string? relieves = null) =>
             (await Should.ThrowAsync<QuorumException>(() => _rig.AddAsync(name, relieves))).Message;
@@ -191,11 +191,30 @@ public sealed class GrowthTests
     {
         await _rig.Start().WriteAllAsync(["a", "z"], 1);
         await _rig.Open("first").PutAsync(TestEvents.Keys.Record(KeyName.Of("z"), 1).Memory, "damage");
+        await _rig.Open("first").PutAsync(TestEvents.Keys.Snapshot(KeyName.Of("z"), 1).Memory, "damage");
 
         await new IdEraser(_rig.Start().Router, "z").EraseAsync(waitsForFiles: false, default);
 
         await _rig.Start().WriteAsync("z", 1);
         (await _rig.Start().QueryAsync()).Select(found => found.PersistenceId).ShouldBe(["a", "z"]);
+    }
+
+    [Fact]
+    public async Task The_search_renames_a_shared_key_that_an_old_delete_has_left_with_the_name_of_any_id()
+    {
+        var process = _rig.Start();
+        await process.WriteAllAsync(["a", "z"], 1);
+        var store = _rig.Open("first");
+        var index = StoreRange.StartingWith(TestEvents.Keys.AllIndex.Memory);
+        var shared = (await store.RangeAsync(index)).Entries.Single();
+        var entries = SharedEntry.Decode(shared.Key.Span, shared.Value.Memory, epoch: 0, shared.CreateRevision);
+        await store.PutAsync(shared.Key, SharedEntry.Encode([entries[0]], new()));
+
+        await new IndexSearch(process.Router.Current!.Parts[0], KeyName.Of("nobody")).EraseAsync(long.MaxValue, default);
+
+        var renamed = (await store.RangeAsync(index)).Entries.Single();
+        renamed.Key.Span[^(1 + sizeof(long))].ShouldBe((byte)'a');
+        renamed.CreateRevision.ShouldBe(shared.CreateRevision);
     }
 
     private async Task GrowWithEventsAsync()

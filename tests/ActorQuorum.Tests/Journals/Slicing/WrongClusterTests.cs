@@ -135,6 +135,23 @@ public sealed class WrongClusterTests : IAsyncLifetime
         (await _rig.Start().RecoverAsync(s_id, from: 3)).ShouldBe([3]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_recovery_fails_if_a_restore_has_lost_what_replaced_the_deleted_events(bool isBackupLater)
+    {
+        var backup = _rig["b"].Restore(clusterId: 88);
+        await _running.Reader.DeleteAsync(s_id, 2, null, default);
+        (await _running.RecoverAsync(s_id)).ShouldBe([3]);
+
+        _rig["b"] = isBackupLater ? _rig["b"].Restore(clusterId: 88) : backup;
+        await _rig.AcceptAsync("b");
+
+        (await _running.RecoverAsync(s_id, from: 3)).ShouldBe([3]);
+        if (isBackupLater) (await _running.RecoverAsync(s_id)).ShouldBe([3]);
+        else (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'b' was restored to a time before this id deleted");
+    }
+
     [Fact]
     public async Task While_a_cluster_is_down_the_others_serve_also_a_process_that_starts()
     {
