@@ -199,6 +199,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var epoch = last.Value == PackedWriter.Empty
             ? Epoch.Read((await _reader.RangeAsync(new() { Key = keys.Epoch }, cancellationToken).AnyContext()).Response)
             : Epoch.First;
+
+        // An append between the two reads moves the epoch far ahead, to offsets that the transactions have never issued.
+        if (epoch.Start > revision) return await ReadOffsetsAsync(cancellationToken).AnyContext();
         return (IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch), revision);
     }
 

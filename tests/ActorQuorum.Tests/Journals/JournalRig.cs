@@ -28,6 +28,9 @@ internal sealed class JournalRig : IStoreGateway
 
     public int LargestCommandBytes { get; set; }
 
+    /// <summary>Runs before each read, with its encoded request.</summary>
+    public Func<ReadOnlyMemory<byte>, Task> BeforeRead { get; set; } = _ => Task.CompletedTask;
+
     public QuorumStore Store => new(this);
 
     public JournalQueries Queries => new(Store, TestEvents.Keys, isLive: false);
@@ -57,8 +60,11 @@ internal sealed class JournalRig : IStoreGateway
         return Task.FromResult(Disk.Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
     }
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        Task.FromResult(Disk.Store.View.Query(query));
+    public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+    {
+        await BeforeRead(query);
+        return Disk.Store.View.Query(query);
+    }
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         AsyncEnumerable.Empty<StoreChanges>();

@@ -37,6 +37,23 @@ public sealed class OffsetTests
         (issued.Count, issued.Distinct().Count()).ShouldBe((150, 150));
     }
 
+    [Fact]
+    public async Task A_live_query_does_not_take_the_first_append_after_transactions_for_a_restore()
+    {
+        _rig.CanAppend = false;
+        await _rig.WriteAsync("a", 1, 1);
+        _rig.BeforeRead = async query =>
+        {
+            if (_rig.CanAppend || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
+            _rig.CanAppend = true;
+            await _rig.WriteAsync("a", 2, 1);
+        };
+
+        var pages = new JournalQueries(_rig.Store, TestEvents.Keys, isLive: true).ByPersistenceIdAsync("a", 1, 2);
+
+        (await pages.SelectMany(page => page).CountAsync()).ShouldBe(2);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
