@@ -92,7 +92,7 @@ public sealed class JournalAdmin
     /// waits for members that are down. Calls that overlap share most of this work.
     /// </param>
     /// <param name="cancellationToken">Stops the work, or the wait.</param>
-    /// <returns>What was removed, and what remains.</returns>
+    /// <returns>The removed data, and the places that can still have it.</returns>
     /// <exception cref="QuorumException">A cluster does not answer, or the actor is still writing.</exception>
     public async Task<ErasedId> EraseAsync(string persistenceId, bool waitForFiles = false, CancellationToken cancellationToken = default)
     {

@@ -20,6 +20,9 @@ internal sealed class TextInput : IDisposable
     /// <summary>The number of the line that was read last, starting at 1.</summary>
     public int LineNumber { get; private set; }
 
+    /// <summary>Whether the path of <see cref="OpenLines"/> gives its text only once.</summary>
+    public bool IsPipe { get; private init; }
+
     /// <param name="what">The name of the input in messages, such as "the transaction".</param>
     /// <param name="path">The file, or null for standard input.</param>
     /// <param name="maxBytes">The size above which the input is refused.</param>
@@ -35,7 +38,8 @@ internal sealed class TextInput : IDisposable
     public static TextInput OpenLines(string what, string path, int maxLineBytes)
     {
         var name = $"{what} from {path}";
-        return new(name, new SavedText(Translate(name, () => File.OpenRead(path)), maxLineBytes) { LimitsLines = true }, isFile: true);
+        var file = Translate(name, () => File.OpenRead(path));
+        return new(name, new SavedText(file, maxLineBytes) { LimitsLines = true }, isFile: true) { IsPipe = !file.CanSeek };
     }
 
     /// <summary>Returns the next line, or null at the end.</summary>

@@ -23,6 +23,8 @@ internal static class EventFile
     public static IEnumerable<EventLine> Read(string path)
     {
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
+        if (input.IsPipe)
+            throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save the events in a file.");
         while (input.ReadLine() is { } line)
         {
             if (!string.IsNullOrWhiteSpace(line)) yield return Parse(path, input.LineNumber, line);

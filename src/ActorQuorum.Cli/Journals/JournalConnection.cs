@@ -11,10 +11,12 @@ internal sealed class JournalConnection : IDisposable
 {
     private readonly EtcdClient _entry;
     private readonly List<EtcdClient> _others = [];
+    private readonly Dictionary<string, string[]> _given;
 
     private JournalConnection(EtcdClient entry, string entryName, PersistenceKeys keys, Dictionary<string, string[]> given, bool isTolerant)
     {
         _entry = entry;
+        _given = given;
         EntryName = entryName;
         var named = given.ToDictionary(cluster => cluster.Key, cluster => Connect(cluster.Value).Store());
         named.TryAdd(entryName, entry.Store());
@@ -46,6 +48,30 @@ internal sealed class JournalConnection : IDisposable
         var client = _entry.ForOtherCluster(endpoints);
         lock (_others) _others.Add(client);
         return client;
+    }
+
+    /// <summary>Throws if the given endpoints would replace a cluster that still serves the journal at the recorded ones.</summary>
+    public async Task RequireFormerStoppedAsync(string name)
+    {
+        var replacement = Router.Current?.Parts.FirstOrDefault(part => part.Name == name);
+        if (!_given.ContainsKey(name) || replacement is not { Cluster: { Endpoints.Length: > 0 } cluster }) return;
+        var recorded = new Dictionary<string, QuorumStore> { [name] = Connect(cluster.Endpoints.Split(',')).Store() };
+        var former = new JournalRouter(new(recorded), Router.Keys).Open(cluster);
+        var (answer, _) = await replacement.ReadShareAsync(replacement.Unqueued, CancellationToken.None);
+        try
+        {
+            var (found, _) = await former.ReadShareAsync(former.Unqueued, CancellationToken.None);
+            var isServing = former.FindShare(found) is { } share && share.Id == cluster.Id && share.RaftId == former.GetRaftId(found);
+            if (!isServing || former.GetRaftId(found) == replacement.GetRaftId(answer)) return;
+        }
+        catch (QuorumException)
+        {
+            // It has stopped, as far as this machine can tell.
+            return;
+        }
+
+        throw new QuorumException(
+            QuorumError.Refused, $"cluster '{name}' still serves the journal at {cluster.Endpoints}. Stop it before you replace it.");
     }
 
     public void Dispose() => _others.ForEach(client => client.Dispose());

@@ -32,9 +32,16 @@ internal sealed class JournalImport(JournalRouter router, string path)
     public async Task RunAsync()
     {
         Dictionary<string, long> previous = [];
-        foreach (var page in ReadPages()) await CheckAsync(page, previous);
+        var checkedLines = 0L;
+        foreach (var page in ReadPages())
+        {
+            await CheckAsync(page, previous);
+            checkedLines += page.Count;
+        }
+
         var writer = new SlicedWriter(router, _reader);
         foreach (var page in ReadPages()) await WriteAsync(writer, page);
+        if (Imported + Skipped != checkedLines) throw HasChanged();
     }
 
     private static long Measure(EventLine line) => OverheadBytes + line.Event.Payload.Bytes.Length
@@ -97,8 +104,7 @@ internal sealed class JournalImport(JournalRouter router, string path)
         OrderedDictionary<RecordWrite, EventLine> writes = [];
         foreach (var line in page)
         {
-            if (!_heads.TryGetValue(line.PersistenceId, out var head))
-                throw new CommandFailedException(ExitCode.Failed, $"{path} has changed during the import. Run it again.");
+            if (!_heads.TryGetValue(line.PersistenceId, out var head)) throw HasChanged();
             if (line.Event.SequenceNr <= head) continue;
             var write = new RecordWrite(line.PersistenceId, head, CancellationToken.None);
             write.Add([line.Event], Measure(line));
@@ -110,14 +116,17 @@ internal sealed class JournalImport(JournalRouter router, string path)
         if (writes.Keys.FirstOrDefault(write => write.Task.IsFaulted) is { Task.Exception.InnerException: { } cause } failed)
         {
             var problem = failed.ConflictingHead is null ? cause.Message.TrimEnd('.') : "the id has changed meanwhile, so stop its actor";
+            var error = (cause as QuorumException)?.Error ?? QuorumError.Refused;
+            var remedy = error == QuorumError.TooLarge ? "Raise the nodes' limits.request-size, and run" : "Run";
             throw new QuorumException(
-                (cause as QuorumException)?.Error ?? QuorumError.Refused,
-                $"{path}, line {writes[failed].Number}: {problem}. Earlier events are imported. Run the import again to continue.", cause);
+                error, $"{path}, line {writes[failed].Number}: {problem}. Earlier events are imported. {remedy} the import again.", cause);
         }
 
         Imported += writes.Count;
         Skipped += page.Count - writes.Count;
     }
+
+    private CommandFailedException HasChanged() => new(ExitCode.Failed, $"{path} has changed during the import. Run it again.");
 
     private CommandFailedException Invalid(EventLine line, string problem) =>
         EventFile.Invalid(path, line.Number, $"event {line.Event.SequenceNr} of '{EventOutput.Name(line.PersistenceId)}' {problem}");

@@ -95,7 +95,7 @@ internal sealed record ValuesMoved
 /// <summary>An applied entry is unreadable or must leave the log, so a snapshot must replace it.</summary>
 internal sealed record SnapshotNeeded(long Index);
 
-/// <summary>What the journals have deleted before this revision must leave the files. The published state is compacted there.</summary>
+/// <summary>Journal data deleted before this revision must leave the files. The published state is compacted there.</summary>
 internal sealed record PurgeWanted(long Revision);
 
 /// <summary>The commands in the log that refuse an earlier entry, and that the state machine has not reached yet.</summary>

@@ -39,14 +39,19 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Whether an index query returns an empty page whenever it has returned all that was stored.</summary>
     public bool ReportsCatchingUp { get; init; }
 
+    /// <summary>A sequence number that the id of <see cref="ByPersistenceIdAsync"/> has reached, perhaps in another cluster.</summary>
+    public long KnownHighest { get; set; }
+
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
         var seen = 0L;
+        long? createdAt = null;
         while (from <= to)
         {
-            var (highest, revision) = await events.ReadHighestAsync(id, cancellationToken).AnyContext();
+            var (head, revision) = await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
+            var highest = Head.Decode(head);
             if (isLive && await ReadOffsetsAsync(cancellationToken).AnyContext() is var (issued, _))
             {
                 // After a restore, new events can have sequence numbers that this query has passed.
@@ -54,6 +59,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 if (highest >= from && highest > 0) seen = issued.Last;
             }
 
+            createdAt ??= head?.CreateRevision;
+            if (createdAt != head?.CreateRevision || (highest > 0 && highest < KnownHighest)) throw Erased(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
             if (!isLive || highest >= to) yield break;
@@ -141,6 +148,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     private static UnknownOffsetException Restored(string persistenceId, long sequenceNr) => new(
         $"The journal was restored, so '{persistenceId}' may now have other events up to number {sequenceNr}. Read it from the start.",
         sequenceNr, 0);
+
+    private static UnknownOffsetException Erased(string persistenceId, long sequenceNr) => new(
+        $"'{persistenceId}' was erased, so it may now have other events up to number {sequenceNr}. Read it from the start.", sequenceNr, 0);
 
     private static bool HasTag(FoundEvent found, string? tag) =>
         tag is null || found.Event.Tags.Contains(tag) || found.Event.Damage is not null;

@@ -102,7 +102,7 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>The compacted revision, if it is a removal whose tombstones have no room on the disk. Otherwise zero.</summary>
     public long UnmergeableDelete { get; set; }
 
-    /// <summary>What journals have deleted before this revision has left the files. The UpkeepActor sets it.</summary>
+    /// <summary>Journal data deleted before this revision has left the files. The UpkeepActor sets it.</summary>
     public long PurgedRevision { get; set; }
 
     /// <summary>Whether the index is damaged, and only a whole snapshot can repair it.</summary>

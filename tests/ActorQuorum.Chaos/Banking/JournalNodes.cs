@@ -20,12 +20,13 @@ internal sealed class JournalNodes(string directory, string program, Network net
     {
         foreach (var (cluster, member) in Names.SelectMany(_ => BankProcesses.Members, (cluster, member) => (cluster, member)))
         {
-            if (_running.GetValueOrDefault((cluster, member)) is { ExitCode: null }) continue;
-            _running.GetValueOrDefault((cluster, member))?.Dispose();
+            var known = _running.GetValueOrDefault((cluster, member));
+            if (known is { ExitCode: { } code }) throw new InvalidDataException($"{known.Name} has ended by itself, with {code}");
+            if (known is not null) continue;
             var file = Path.Combine(directory, $"{cluster}.conf");
             if (!File.Exists(file)) File.WriteAllText(file, network.GetQuorumSettings(cluster, GetPortOffset(cluster)));
             var name = $"{cluster}-n{member}-{++_starts}";
-            string[] run = [program, "run", "-c", file, "-n", $"n{member}", "--set", $"node.data-dir = \"data/{cluster}-n{member}\""];
+            string[] run = [program, "run", "-c", file, "-n", $"n{member}", "--set", $"node.data-dir=data/{cluster}-n{member}"];
             if (program.EndsWith(".dll", StringComparison.Ordinal)) run = ["dotnet", .. run];
             _running[(cluster, member)] = new(member, name, isFounder: false, network.Run(member, name, directory, run));
         }

@@ -15,6 +15,7 @@ internal static class JournalClusterScenario
         foreach (var node in new[] { 1, 2, 3 })
             workspace.Configure(node, [node], $"storage.segment-size = 64KiB{(node == 1 ? "" : $", node.data-dir = other{node}")}");
         await workspace.StartAsync(1, 2, 3);
+        await workspace.RunAsync("put", "app/counter", "1", "--endpoints", Ports.Client(1));
         await ImportAsync(number: 1, s_ids);
         await RunAsync("grow", "second", Ports.Client(1));
         await RunAsync("erase", s_ids[0], "--wait", "--yes");

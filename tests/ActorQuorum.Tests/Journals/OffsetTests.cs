@@ -1,5 +1,7 @@
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
 using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.StateMachine;
 
@@ -35,6 +37,23 @@ public sealed class OffsetTests
         }
 
         (issued.Count, issued.Distinct().Count()).ShouldBe((150, 150));
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(7)]
+    public async Task A_live_query_of_an_id_fails_when_the_id_is_erased(int newEvents)
+    {
+        await _rig.WriteAsync("a", 1, 5);
+        var router = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = _rig.Store }), TestEvents.Keys);
+        await using var live = new JournalQueries(_rig.Store, TestEvents.Keys, isLive: true).ByPersistenceIdAsync("a", 1, 7)
+            .GetAsyncEnumerator();
+        await live.MoveNextAsync();
+
+        await new IdEraser(router, "a").EraseAsync(waitsForFiles: false, default);
+        await _rig.WriteAsync("a", 1, newEvents);
+
+        (await Should.ThrowAsync<UnknownOffsetException>(() => live.MoveNextAsync().AsTask())).Message.ShouldContain("was erased");
     }
 
     [Fact]

@@ -60,8 +60,16 @@ internal static class JournalClusterCommands
         {
             RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), List(parsed));
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
-            await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', List(parsed)), parsed.GetValue(relieves), default);
-            JournalOutput.Print(JournalSurvey.Describe(journal.Router.Current!), journal.Format);
+            var relieved = parsed.GetValue(relieves);
+            await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', List(parsed)), relieved, default);
+            var clusters = JournalSurvey.Describe(journal.Router.Current!);
+            JournalOutput.Print(clusters, journal.Format);
+            if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
+            {
+                var added = parsed.GetRequiredValue(name);
+                throw new CommandFailedException(ExitCode.Failed, $"'{added}' was added before, so --relieve has no effect. Add another.");
+            }
+
             ErrorLine.Write("Back up every cluster now. An earlier backup does not know the new one.");
         });
 
@@ -85,6 +93,7 @@ internal static class JournalClusterCommands
             confirmation.Require(
                 parsed, $"The journal will continue without the events that cluster '{parsed.GetRequiredValue(name)}' has lost. "
                 + "If that cluster replaces another one, the other must have stopped for good.");
+            await journal.Connection.RequireFormerStoppedAsync(parsed.GetRequiredValue(name));
             var recorded = List(parsed) is { } list ? string.Join(',', list) : null;
             await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
             var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);

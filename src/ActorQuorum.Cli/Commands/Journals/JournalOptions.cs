@@ -10,12 +10,15 @@ using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 
-/// <summary>What a command needs to work on a journal.</summary>
-/// <param name="Router">All its clusters.</param>
+/// <summary>The journal and the settings of one command.</summary>
+/// <param name="Connection">All its clusters.</param>
 /// <param name="Format">The output format.</param>
 /// <param name="Timeout">The limit for each request.</param>
 /// <param name="Endpoints">The command's endpoints.</param>
-internal sealed record OpenJournal(JournalRouter Router, OutputFormat Format, TimeSpan Timeout, string[] Endpoints);
+internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Format, TimeSpan Timeout, string[] Endpoints)
+{
+    public JournalRouter Router => Connection.Router;
+}
 
 /// <summary>The options that all journal commands have. It connects to the journal, and turns its errors into exit codes.</summary>
 internal sealed class JournalOptions(OutputFormat defaultFormat)
@@ -64,7 +67,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
             {
                 using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), clusters, IsTolerant);
                 if (NotesEmptyJournal || RefusesEmptyJournal) await NoteIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
-                await run(parsed, new(connection.Router, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed)));
+                await run(parsed, new(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed)));
                 return ExitCode.Ok;
             }
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException)

@@ -32,7 +32,7 @@ internal static class ClusterErrors
 
     public static QuorumException LostReplacement(JournalPart restored, JournalPart former) => Refuse(
         restored, $"was restored to a time before this id deleted its old events or snapshots in cluster '{former.Name}'. "
-        + "What replaced them is lost. Erase the id, and import the events that it should have");
+        + "Their replacement is lost. Erase the id, and import the events that it should have");
 
     private static string Accept(JournalPart part) =>
         $"`aq journal accept {part.Name}{(part.Keys.Prefix == PersistenceKeys.DefaultPrefix ? "" : $" --key-prefix {part.Keys.Prefix}")}`";

@@ -19,7 +19,7 @@ public sealed record JournalClusterStatus
     /// <summary>The number of slices that it has handed over, and for which it can still have events and snapshots.</summary>
     public int FormerSlices { get; internal init; }
 
-    /// <summary>The number of slices that it has yet to get. It stays above 0 if adding the cluster was interrupted.</summary>
+    /// <summary>The number of slices that it has not got yet. It stays above 0 if adding the cluster was interrupted.</summary>
     public int PlannedSlices { get; internal init; }
 
     /// <summary>Why it cannot serve the journal, or null.</summary>

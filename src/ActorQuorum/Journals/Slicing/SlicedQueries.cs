@@ -127,6 +127,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         JournalView view, string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
+        var owner = Open(view, view.GetOwner(id));
         if (view.Map is not null)
         {
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
@@ -135,9 +136,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
             if (!IsLive || highest >= to) yield break;
             from = Math.Max(from, highest + 1);
+            owner.KnownHighest = highest;
         }
 
-        var owner = Open(view, view.GetOwner(id));
         await foreach (var page in owner.ByPersistenceIdAsync(persistenceId, from, to, cancellationToken).AnyContext()) yield return page;
     }
 

@@ -6,7 +6,7 @@ namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
 /// Sends each record to the cluster that has its slice. A cluster that redirects a record has stored nothing of it, so it can be sent
-/// again. The writer then passes the newer map on itself. So a move takes effect even if whoever began it has stopped.
+/// again. The writer then passes the newer map on itself. So a move takes effect even if the process that began it has stopped.
 /// </summary>
 internal sealed class SlicedWriter(JournalRouter router, ChainReader reader, Sharing sharing = Sharing.Auto)
 {

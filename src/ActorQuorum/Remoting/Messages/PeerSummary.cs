@@ -54,7 +54,7 @@ internal sealed record PeerSummary
     /// <summary>The number of damaged values that were healed since startup.</summary>
     public long HealedValues { get; init; }
 
-    /// <summary>What journals have deleted before this revision has left the member's files. Zero after a start.</summary>
+    /// <summary>Journal data deleted before this revision has left the member's files. Zero after a start.</summary>
     public long PurgedRevision { get; init; }
 
     /// <summary>The number of requests since startup. Exactly one member counts each request.</summary>

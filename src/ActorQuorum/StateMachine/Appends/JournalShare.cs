@@ -2,7 +2,7 @@ using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Appends;
 
-/// <summary>What a cluster knows about itself as part of a journal. Each append reads this value, so it is short.</summary>
+/// <summary>A cluster's own record of its part in a journal. Each append reads this value, so it is short.</summary>
 /// <param name="JournalId">The <see cref="JournalMap.JournalId"/>.</param>
 /// <param name="Id">This cluster's <see cref="JournalCluster.Id"/>.</param>
 /// <param name="RaftId">The id of the Raft cluster that may serve this share. A restore gives a cluster another id.</param>

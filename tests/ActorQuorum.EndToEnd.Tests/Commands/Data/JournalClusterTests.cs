@@ -38,6 +38,8 @@ public sealed class JournalClusterTests : IAsyncLifetime
         FindFilesWith("top secret").ShouldNotBeEmpty();
         (await RefuseAsync("journal grow second 127.0.0.1:1")).ShouldContain("Choose another name");
         (await RefuseAsync($"journal grow third {Second.Endpoints}")).ShouldContain("lead to cluster 'second'");
+        (await RefuseAsync($"journal grow second {Second.Endpoints} --relieve first")).ShouldContain("--relieve has no effect");
+        (await RefuseAsync($"journal accept second {First.Endpoints} --yes")).ShouldContain("'second' still serves");
         (await RefuseAsync("journal erase bob --yes --key-prefix typo")).ShouldContain("'typo' is empty");
         (await RunAsync("journal erase nobody --yes")).ShouldStartWith("'nobody' had no events");
 
