@@ -79,6 +79,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await FailAsync(Line("ä", 3, "gap"))).ShouldContain("would leave a hole");
         (await FailAsync(lines[1].Replace("\"n\":1", "\"n\":2"))).ShouldContain("\"payload\" and \"payload_base64\" differ");
         (await RunAsync("journal list")).ShouldNotContain("new");
+        if (OperatingSystem.IsLinux()) (await RefuseAsync("journal import /dev/stdin")).ShouldContain("is a pipe");
         await ImportAsync(Line("late", 3, "third"));
         (await CliProcess.SucceedAsync("journal", "export", $"{copied}2", "late", "--endpoints", First.Endpoints)).Errors
             .ShouldContain("only 1 of the events 1 to 3");
