@@ -150,7 +150,7 @@ public sealed class SimulationRun
         nemesis.Stop();
         (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.DamagedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
         Settle(windows);
-        Programs.Thread.ThrowIfLeft();
+        Programs.Host.ThrowIfLeft();
         RequireLinearizable(cancellationToken);
         return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
     }
@@ -260,7 +260,7 @@ public sealed class SimulationRun
         }
         catch (TimeoutException timeout)
         {
-            Programs.Thread.ThrowIfLeft();
+            Programs.Host.ThrowIfLeft();
             throw new GuaranteeViolationException("Liveness", timeout.Message);
         }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Copies;
@@ -30,5 +31,5 @@ public sealed class LocalCopyState
     internal ImmutableSortedDictionary<Bytes, StoreEntry> Sorted { get; }
 
     /// <summary>Completes when the copy has a newer state, or is disposed.</summary>
-    internal TaskCompletionSource Replaced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    internal TaskCompletionSource Replaced { get; } = new(Scheduler.ContinueLater);
 }

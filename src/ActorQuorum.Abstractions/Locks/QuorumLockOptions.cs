@@ -1,3 +1,5 @@
+using ActorQuorum.Scheduling;
+
 namespace ActorQuorum.Locks;
 
 /// <summary>Options for <see cref="QuorumLocks"/>.</summary>
@@ -7,6 +9,7 @@ public sealed record QuorumLockOptions
 
     private static readonly TimeSpan s_minTimeToLive = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_maxTimeToLive = TimeSpan.FromDays(1);
+    private static readonly string s_defaultHolder = $"{Environment.MachineName}, process {Environment.ProcessId}";
 
     /// <summary>
     /// How long locks remain held after their process crashes or loses its connection to the cluster. The default is 10 seconds.
@@ -31,7 +34,12 @@ public sealed record QuorumLockOptions
             ? value
             : throw new ArgumentException(
                 $"The holder name is limited to {MaxHolderLength} characters, but this one has {value.Length}.", nameof(value));
-    } = $"{Environment.MachineName}, process {Environment.ProcessId}";
+    } = s_defaultHolder;
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
+
+    /// <summary>In a simulated process, replaces the defaults that describe the real one.</summary>
+    internal QuorumLockOptions ForCurrentProcess() => Scheduler.ProcessName is { } name
+        ? this with { Time = Scheduler.Time, Holder = Holder == s_defaultHolder ? name : Holder }
+        : this;
 }

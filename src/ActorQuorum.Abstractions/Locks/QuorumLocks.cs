@@ -47,7 +47,10 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     public QuorumLocks(QuorumStore store, QuorumLockOptions? options = null)
     {
         ArgumentNullException.ThrowIfNull(store);
-        (_store, _options, _queue, _search) = (store, options ?? new(), new(store), new(store));
+        _store = store;
+        _options = (options ?? new()).ForCurrentProcess();
+        _queue = new(store);
+        _search = new(store);
         _sharedQueue = new(store);
         _holder = ByteString.CopyFromUtf8(_options.Holder);
     }
@@ -142,7 +145,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Releases all locks, blocking the calling thread. Prefer <see cref="DisposeAsync"/>.</summary>
-    public void Dispose() => Task.Run(() => DisposeAsync().AsTask()).GetAwaiter().GetResult();
+    public void Dispose() => Scheduler.Dispose(this);
 
     private Task<QuorumLock?> TryAcquireAsync(string name, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
     {

@@ -11,7 +11,14 @@ internal static class Scheduler
 {
     public static TimeProvider Time => Context?.Time ?? TimeProvider.System;
 
-    private static SchedulingContext? Context => SynchronizationContext.Current as SchedulingContext;
+    /// <inheritdoc cref="SchedulingContext.ProcessName"/>
+    public static string? ProcessName => Context?.ProcessName;
+
+    /// <summary>Wraps <see cref="TaskCreationOptions.RunContinuationsAsynchronously"/>. An ambient context defers them itself.</summary>
+    public static TaskCreationOptions ContinueLater =>
+        SchedulingContext.Ambient is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None;
+
+    private static SchedulingContext? Context => SchedulingContext.Ambient ?? SynchronizationContext.Current as SchedulingContext;
 
     public static ulong NewId() => Context?.NewId() ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
@@ -20,6 +27,14 @@ internal static class Scheduler
 
     /// <inheritdoc cref="Run(Func{Task})"/>
     public static Task<T> Run<T>(Func<Task<T>> work) => Context is null ? Task.Run(work) : StartLaterAsync(work).Unwrap();
+
+    /// <summary>Blocks until an object is disposed.</summary>
+    public static void Dispose(IAsyncDisposable disposable)
+    {
+        if (Context is not null)
+            throw new InvalidOperationException($"{disposable.GetType().Name}.Dispose would block the simulation: write 'await using'");
+        Task.Run(() => disposable.DisposeAsync().AsTask()).GetAwaiter().GetResult();
+    }
 
     /// <summary>Wraps <see cref="CancellationTokenSource.CancelAsync"/>.</summary>
     public static Task SignalAsync(this CancellationTokenSource source)
@@ -30,25 +45,37 @@ internal static class Scheduler
     }
 
     /// <summary>Wraps <c>ConfigureAwait(false)</c>.</summary>
-    public static ConfiguredTaskAwaitable AnyContext(this Task task, ConfigureAwaitOptions options = ConfigureAwaitOptions.None) =>
-        task.ConfigureAwait(Context is null ? options : options | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    public static ConfiguredTaskAwaitable AnyContext(this Task task, ConfigureAwaitOptions options = ConfigureAwaitOptions.None)
+    {
+        var continuesAtOnce = task.IsCompleted && !options.HasFlag(ConfigureAwaitOptions.ForceYielding);
+        return task.ConfigureAwait(PrepareCapture(continuesAtOnce) ? options | ConfigureAwaitOptions.ContinueOnCapturedContext : options);
+    }
 
     /// <inheritdoc cref="AnyContext(Task, ConfigureAwaitOptions)"/>
-    public static ConfiguredTaskAwaitable<T> AnyContext<T>(this Task<T> task) => task.ConfigureAwait(Context is not null);
+    public static ConfiguredTaskAwaitable<T> AnyContext<T>(this Task<T> task) => task.ConfigureAwait(PrepareCapture(task.IsCompleted));
 
     /// <inheritdoc cref="AnyContext(Task, ConfigureAwaitOptions)"/>
-    public static ConfiguredValueTaskAwaitable AnyContext(this ValueTask task) => task.ConfigureAwait(Context is not null);
+    public static ConfiguredValueTaskAwaitable AnyContext(this ValueTask task) => task.ConfigureAwait(PrepareCapture(task.IsCompleted));
 
     /// <inheritdoc cref="AnyContext(Task, ConfigureAwaitOptions)"/>
-    public static ConfiguredValueTaskAwaitable<T> AnyContext<T>(this ValueTask<T> task) => task.ConfigureAwait(Context is not null);
+    public static ConfiguredValueTaskAwaitable<T> AnyContext<T>(this ValueTask<T> task) =>
+        task.ConfigureAwait(PrepareCapture(task.IsCompleted));
 
     /// <inheritdoc cref="AnyContext(Task, ConfigureAwaitOptions)"/>
     public static ConfiguredCancelableAsyncEnumerable<T> AnyContext<T>(this IAsyncEnumerable<T> items) =>
         items.ConfigureAwait(Context is not null);
 
+    /// <summary>Returns whether an await must capture the context. An ambient one becomes current until the method yields.</summary>
+    private static bool PrepareCapture(bool continuesAtOnce)
+    {
+        if (SchedulingContext.Ambient is not { } ambient) return SynchronizationContext.Current is SchedulingContext;
+        if (!continuesAtOnce) SynchronizationContext.SetSynchronizationContext(ambient);
+        return true;
+    }
+
     private static async Task<T> StartLaterAsync<T>(Func<T> start)
     {
-        await Task.Yield();
+        await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
         return start();
     }
 }

@@ -3,6 +3,16 @@ namespace ActorQuorum.Scheduling;
 /// <summary>Replaces the thread pool, the system clock and random ids on the thread where it is current. The simulator uses it.</summary>
 internal abstract class SchedulingContext : SynchronizationContext
 {
+    /// <summary>
+    /// A context that applies to this thread without being current. Users' code needs that, because a current context would take
+    /// continuations away from their actors, and would send those of <c>ConfigureAwait(false)</c> to the thread pool.
+    /// </summary>
+    [field: ThreadStatic]
+    public static SchedulingContext? Ambient { get; set; }
+
+    /// <summary>Replaces the names of the machine and the process, unless it is null.</summary>
+    public virtual string? ProcessName => null;
+
     public abstract TimeProvider Time { get; }
 
     public abstract ulong NewId();

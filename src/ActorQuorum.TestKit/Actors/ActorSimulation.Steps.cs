@@ -50,13 +50,6 @@ public sealed partial class ActorSimulation
             if (!holds()) throw CreateFailure($"invariant violated: {text}");
     }
 
-    private static int CompareByPath(IRunnable left, IRunnable right)
-    {
-        var (one, other) = (AkkaInternals.FindPath(left), AkkaInternals.FindPath(right));
-        var bySystem = string.CompareOrdinal(one?.Address.System, other?.Address.System);
-        return bySystem != 0 ? bySystem : Comparer<ActorPath?>.Default.Compare(one, other);
-    }
-
     private void Fail(string error) => _error ??= error;
 
     private void ThrowIfFailed()

@@ -23,7 +23,7 @@ public sealed partial class ActorSimulation
     {
         Seed = seed;
         Random = new(unchecked((int)seed));
-        Core = new((ulong)seed) { Order = CompareByPath, MaxStepsPerMoment = 100_000 };
+        Core = new((ulong)seed) { Order = AkkaInternals.CompareByPath, MaxStepsPerMoment = 100_000 };
         Network = new(Core, Fail);
         Time = new SystemTime(Core);
     }

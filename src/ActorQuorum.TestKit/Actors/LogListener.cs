@@ -4,7 +4,7 @@ using Akka.Event;
 
 namespace ActorQuorum.TestKit.Actors;
 
-internal sealed class LogListener(Simulation simulation, ActorSystem system) : MinimalActorRef
+internal sealed class LogListener(Simulation simulation, ActorSystem system, Action<LogEvent>? forward = null) : MinimalActorRef
 {
     public override ActorPath Path { get; } = new RootActorPath(new Address("akka", system.Name)) / "trace";
 
@@ -15,5 +15,6 @@ internal sealed class LogListener(Simulation simulation, ActorSystem system) : M
         if (message is not LogEvent log || SimulatedProcess.Running is null) return;
         var cause = log.Cause is null ? "" : $" ({log.Cause.GetType().Name}: {log.Cause.Message})";
         simulation.Trace.AddUnhashed(simulation.Now, $"{log.LogLevel()} {log.LogSource}: {log.Message}{cause}");
+        forward?.Invoke(log);
     }
 }

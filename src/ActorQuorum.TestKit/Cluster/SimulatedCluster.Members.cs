@@ -24,7 +24,8 @@ public sealed partial class SimulatedCluster
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual(_nodes.Count, MaxNodes);
         var number = _nodes.Count + 1;
-        var member = new MemberContact($"n{number}", $"n{number}:1", $"n{number}:2");
+        while (Names.Contains(CreateContact(number).Name)) number++;
+        var member = CreateContact(number);
         var node = _createNode(member, [member]);
         node.IsOutOfService = true;
         _nodes.Add(node);

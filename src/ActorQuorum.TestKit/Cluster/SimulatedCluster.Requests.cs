@@ -75,7 +75,7 @@ public sealed partial class SimulatedCluster
         foreach (var request in _requests.ToArray()) request.FailIfDisconnected();
     }
 
-    private long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
+    internal long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
 
     private SimulatedRequest Ask(
         SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds)
@@ -93,6 +93,9 @@ public sealed partial class SimulatedCluster
         };
         _requests.Add(request);
         if (node.IsRunning) request.Submit(request.ReplyTo);
+
+        // A running node ends the request at its timeout, but nothing else would end it if the node is down or stops itself.
+        _simulation.After(TimeSpan.FromSeconds(Math.Max(0, timeoutSeconds)), request.FailIfDisconnected);
         return request;
     }
 }

@@ -5,6 +5,7 @@ using ActorQuorum.TestKit.Cluster.Invariants;
 using ActorQuorum.TestKit.Cluster.Invariants.Members;
 using ActorQuorum.TestKit.Cluster.Network;
 using ActorQuorum.TestKit.Cluster.Recording;
+using ActorQuorum.TestKit.Events;
 using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Processes;
 using Microsoft.Extensions.Logging;
@@ -43,10 +44,12 @@ public sealed partial class SimulatedCluster
     /// <summary>Starts a cluster whose nodes, including those added later, first run <paramref name="release"/>.</summary>
     internal SimulatedCluster(
         CommandSet release, int nodes, ulong seed, Func<NodeOptions, NodeOptions>? configure = null, ILogger? logger = null,
-        Action<QuorumBuilder>? build = null, Simulation? simulation = null)
+        Action<QuorumBuilder>? build = null, Simulation? simulation = null, IReadOnlyList<MemberContact>? founders = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(nodes);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(nodes, 15);
+        Seed = seed;
+        Log = new(logger ?? NullLogger.Instance);
         _simulation = simulation ?? new(seed);
         _invariants = new(_simulation, _nodes);
         Network = new(_simulation, _invariants.Coverage)
@@ -56,12 +59,12 @@ public sealed partial class SimulatedCluster
         };
         _decisions = [new(_invariants.Committed)];
         _invariants.Add(new ClustersStaySeparate(_decisions, _decisions[0]));
-        MemberContact[] members = [.. Enumerable.Range(1, nodes).Select(i => new MemberContact($"n{i}", $"n{i}:1", $"n{i}:2"))];
+        MemberContact[] members = [.. founders ?? Enumerable.Range(1, nodes).Select(CreateContact)];
         _createNode = (member, all) =>
         {
             var options = new NodeOptions { Name = member.Name, DataDirectory = "data", ClusterName = "simulated", Members = all };
             if (configure is not null) options = configure(options);
-            var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, logger ?? NullLogger.Instance)
+            var node = new SimulatedNode(_nodes.Count + 1, _simulation, Network, options, _invariants, Log.CreateLogger(options.Name))
             {
                 RepairRequested = Repair,
                 InstalledRelease = release,
@@ -73,6 +76,12 @@ public sealed partial class SimulatedCluster
 
         foreach (var node in _nodes) node.Start();
     }
+
+    /// <summary>The seed of this run.</summary>
+    public ulong Seed { get; }
+
+    /// <summary>A seeded random number generator for the test and its programs.</summary>
+    public Random Random => field ??= new(unchecked((int)new SplitMix64(Seed).Next()));
 
     /// <summary>The nodes, running or not.</summary>
     public IReadOnlyList<SimulatedNode> Nodes => _nodes;
@@ -99,13 +108,16 @@ public sealed partial class SimulatedCluster
     /// <summary>The running leader with the highest term, or null.</summary>
     public SimulatedNode? Leader => _nodes.Where(node => node.IsRunning && node.Role == Role.Leader).MaxBy(node => node.Term);
 
+    internal ClusterLog Log { get; }
+
     internal SimulatedNetwork Network { get; }
 
     internal Simulation Simulation => _simulation;
 
     /// <summary>Returns the node with this name.</summary>
     /// <param name="name">n1, n2, ...</param>
-    public SimulatedNode this[string name] => _nodes.Single(node => node.Name == name);
+    public SimulatedNode this[string name] => _nodes.Find(node => node.Name == name)
+        ?? throw new InvalidOperationException($"no node is named '{name}': use {string.Join(", ", _nodes)}");
 
     /// <summary>Writes every event as text from now on.</summary>
     /// <param name="writer">The writer; null to stop writing.</param>
@@ -116,7 +128,12 @@ public sealed partial class SimulatedCluster
 
     /// <summary>Runs the cluster for the specified time.</summary>
     /// <param name="duration">The virtual time to run.</param>
-    public void RunFor(TimeSpan duration) => _simulation.RunFor(duration);
+    /// <exception cref="SimulationFailedException">A program has failed.</exception>
+    public void RunFor(TimeSpan duration)
+    {
+        _simulation.RunFor(duration);
+        _programHost?.ThrowIfLeft();
+    }
 
     /// <summary>Runs until a condition is true.</summary>
     /// <param name="condition">The condition. It is checked before each step.</param>
@@ -125,18 +142,20 @@ public sealed partial class SimulatedCluster
     /// <exception cref="TimeoutException">The condition was not true in time.</exception>
     public void RunUntil(Func<bool> condition, string what, double withinSeconds = 10)
     {
-        if (!_simulation.RunUntil(condition, TimeSpan.FromSeconds(withinSeconds)))
-            throw new TimeoutException($"not within {withinSeconds} virtual seconds: {what}\n{Describe()}");
+        var isReached = _simulation.RunUntil(condition, TimeSpan.FromSeconds(withinSeconds));
+        _programHost?.ThrowIfLeft();
+        if (!isReached) throw new TimeoutException($"not within {withinSeconds} virtual seconds: {what} (seed {Seed})\n{Describe()}");
     }
 
-    /// <summary>Runs until a leader has applied an entry of its own term.</summary>
+    /// <summary>Runs until a leader has applied an entry of its own term, and can reach a majority.</summary>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
     /// <returns>The leader.</returns>
     /// <exception cref="TimeoutException">There was no such leader in time.</exception>
     public SimulatedNode RunUntilLeader(double withinSeconds = 10)
     {
         RunUntil(
-            () => Leader is { Core: var core } && core.AppliedIndex > 0 && core.Log.TermAt(core.AppliedIndex) == core.Term,
+            () => Leader is { Core: var core } leader && core.AppliedIndex > 0 && core.Log.TermAt(core.AppliedIndex) == core.Term
+                && ReachesMajority(leader),
             "a leader", withinSeconds);
         return Leader!;
     }
@@ -149,13 +168,22 @@ public sealed partial class SimulatedCluster
             () => Leader is { } leader && Members.All(node => node.AppliedIndex == leader.Core.Log.LastIndex),
             "all nodes have applied the leader's log", withinSeconds);
 
-    /// <summary>Describes the state of each node: role, term, log and applied index.</summary>
-    /// <returns>One line per node.</returns>
-    public string Describe() =>
-        string.Join('\n', _nodes.Select(node => node.SoloNode is { } soloNode ? $"{Describe(soloNode)}, solo" : Describe(node)));
+    /// <summary>Describes the state of each node and program. For a node, that is its role, term, log and applied index.</summary>
+    /// <returns>One line for each.</returns>
+    public string Describe() => string.Join(
+        '\n',
+        _nodes.Select(node => node.SoloNode is { } soloNode ? $"{Describe(soloNode)}, solo" : Describe(node))
+            .Concat(_programs.Select(program => program.Describe())));
 
     /// <summary>Records a fault, or its end, in the trace.</summary>
-    internal void TraceFault(FormattableString what) => _simulation.Trace.Add(Now, TraceKind.Fault, FormattableString.Invariant(what));
+    internal void TraceFault(FormattableString what)
+    {
+        // A fault can wake a program before the next step, on the thread that now runs the test.
+        _simulation.ThreadId = Environment.CurrentManagedThreadId;
+        _simulation.Trace.Add(Now, TraceKind.Fault, FormattableString.Invariant(what));
+    }
+
+    private static MemberContact CreateContact(int number) => new($"n{number}", $"n{number}:1", $"n{number}:2");
 
     private static string Describe(SimulatedNode node) => node.IsRunning
         ? $"{node.Name} {node.Role} term {node.Term} log {node.Core.Log.LastIndex} commit {node.CommitIndex} "

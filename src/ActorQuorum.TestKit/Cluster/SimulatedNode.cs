@@ -204,6 +204,9 @@ public sealed partial class SimulatedNode
 
     private KeyValueStore Store => _store ?? throw new InvalidOperationException($"{Name} is not running");
 
+    /// <inheritdoc/>
+    public override string ToString() => Name;
+
     /// <summary>Starts the node from the state on its disk.</summary>
     /// <exception cref="IOException">The disk is damaged.</exception>
     internal void Start()
@@ -260,7 +263,7 @@ public sealed partial class SimulatedNode
         };
         Actors = new(process.CreateContext(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), setup);
         storage.ForgetCommands();
-        Actors.Core.Watcher = new CoreWatcher(this, _invariants);
+        Actors.Core.Watcher = new CoreWatcher(this, _invariants, _network.Subscriptions);
         process.Stepped = () =>
         {
             StorageKeepsItsDescriptors.Check(this);

@@ -36,6 +36,6 @@ internal sealed partial class FaultActions
         if (random.Below(2) == 0) TakeDown(leader, CrashMode.ProcessOnly, duration);
         var sides = cluster.Nodes.GroupBy(node => side.Contains(node.Id))
             .Select(group => group.Select(node => node.Name).ToArray()).ToArray();
-        BeginNetworkFault(() => cluster.Partition(sides), duration);
+        BeginNetworkFault(() => cluster.AddPartition(sides), duration);
     }
 }

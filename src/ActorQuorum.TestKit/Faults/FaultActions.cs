@@ -174,7 +174,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         bool IsOnTargetSide(SimulatedNode other) =>
             other == node || (random.Below(2) == 0 && (!isMinority || minoritySlots-- > 0));
         var sides = cluster.Nodes.GroupBy(IsOnTargetSide).Select(side => side.Select(node => node.Name).ToArray()).ToArray();
-        BeginNetworkFault(() => cluster.Partition(sides), duration);
+        BeginNetworkFault(() => cluster.AddPartition(sides), duration);
     }
 
     private void CutOneWay(SimulatedNode node, TimeSpan duration) =>

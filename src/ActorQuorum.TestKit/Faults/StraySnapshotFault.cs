@@ -36,7 +36,7 @@ internal sealed class StraySnapshotFault(
         {
             if (random.Below(2) == 0) return;
             actions.BeginNetworkFault(
-                () => cluster.Network.Drop = message => message.To == leader.Name && message.Kind == nameof(AppendEntries), duration / 2);
+                () => cluster.Drop(message => message.To == leader.Name && message.Kind == nameof(AppendEntries)), duration / 2);
             Send(leader, isFresh: true);
         });
     }

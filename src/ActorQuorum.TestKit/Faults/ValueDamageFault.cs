@@ -51,7 +51,7 @@ internal sealed class ValueDamageFault(
         if (!TryBegin()) return;
         if (node.Values.Stored.FirstOrDefault(version => Encoding.UTF8.GetString(version.Key) == Key) is { } stored) FlipBit(stored);
         if (random.Below(4) > 0)
-            actions.BeginNetworkFault(() => cluster.Network.Drop = message => message.Kind == nameof(ValueReply), duration);
+            actions.BeginNetworkFault(() => cluster.Drop(message => message.Kind == nameof(ValueReply)), duration);
         cluster.CompareAndSet(node, Key, Value, Value);
     }
 

@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 
@@ -20,7 +21,7 @@ internal sealed class ClusterSet
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
 
     private readonly Dictionary<int, SimulatedNode> _restored = [];
-    private readonly List<SimulatedProgram> _started = [];
+    private readonly List<ProgramProcess> _started = [];
 
     public ClusterSet(SimulationOptions options)
     {
@@ -84,11 +85,11 @@ internal sealed class ClusterSet
     }
 
     /// <summary>One process, with its connections to the clusters.</summary>
-    internal sealed class JournalProgram(ClusterSet clusters, SimulatedProgram program)
+    internal sealed class JournalProgram(ClusterSet clusters, ProgramProcess program)
     {
         private readonly Dictionary<(int Cluster, SimulatedNode? Node), SimulatedGateway> _gateways = [];
 
-        public SimulatedProgram Process => program;
+        public ProgramProcess Process => program;
 
         /// <summary>While this is not zero, each endpoint leads to another cluster.</summary>
         public int Swap { get; set; }
@@ -108,7 +109,7 @@ internal sealed class ClusterSet
             var cluster = (wanted + Swap) % clusters.All.Length;
             var node = clusters._restored.GetValueOrDefault(cluster);
             if (!_gateways.TryGetValue((cluster, node), out var gateway))
-                gateway = _gateways[(cluster, node)] = new(clusters.Programs, program.Process.Clock, node, clusters.All[cluster]);
+                gateway = _gateways[(cluster, node)] = new(clusters.Programs.Host, program.Process.Clock, node, clusters.All[cluster]);
             return gateway;
         }
     }

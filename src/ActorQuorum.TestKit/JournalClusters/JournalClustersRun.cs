@@ -70,7 +70,7 @@ internal sealed class JournalClustersRun
         _clusters.Programs.EndFaults();
         nemeses.ForEach(nemesis => nemesis.Stop());
         Settle();
-        _clusters.Programs.Thread.ThrowIfLeft();
+        _clusters.Programs.Host.ThrowIfLeft();
     }
 
     private async Task GrowAsync(JournalProgram program, TimeSpan growsAt)
@@ -116,7 +116,7 @@ internal sealed class JournalClustersRun
         var end = cluster.Now + TimeSpan.FromSeconds(SettleSeconds);
         while (findObstacle() is { } obstacle)
         {
-            _clusters.Programs.Thread.ThrowIfLeft();
+            _clusters.Programs.Host.ThrowIfLeft();
             if (cluster.Now > end) throw new GuaranteeViolationException("Liveness", $"after {SettleSeconds} virtual seconds, {obstacle}");
             cluster.RunFor(s_pollPeriod);
         }

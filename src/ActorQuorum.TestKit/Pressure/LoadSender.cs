@@ -5,13 +5,14 @@ using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Pressure;
 
 /// <summary>Sends the operations of one writer to a simulated cluster, as the server and the journal would.</summary>
-internal sealed class LoadSender(SimulatedProgram program, SimulatedGateway gateway)
+internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gateway)
 {
     /// <summary>About what the index needs for a key, besides the key itself.</summary>
     private const int KeyOverheadBytes = 150;

@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
@@ -18,7 +19,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
     /// <summary>The bytes per second that all writers together try to store.</summary>
     private readonly double _rateBytes = 2 * PressureSettings.SegmentBytes << (int)context.Random.Below(RateDoublings);
 
-    private readonly List<(LoadGenerator Generator, LoadSender Sender, SimulatedProgram Program)> _writers = [];
+    private readonly List<(LoadGenerator Generator, LoadSender Sender, ProgramProcess Program)> _writers = [];
     private bool _isLoading = true;
     private int _busyCount;
 
@@ -75,7 +76,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         Run(program, () => SendAllAsync(program, sender, operations));
     }
 
-    private void Run(SimulatedProgram program, Func<Task> work)
+    private void Run(ProgramProcess program, Func<Task> work)
     {
         _busyCount++;
         program.Start(async () =>
@@ -85,7 +86,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         });
     }
 
-    private async Task LoadAsync(SimulatedProgram program, LoadSender sender, LoadGenerator generator)
+    private async Task LoadAsync(ProgramProcess program, LoadSender sender, LoadGenerator generator)
     {
         foreach (var operation in generator.Load())
         {
@@ -96,7 +97,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         }
     }
 
-    private async Task SendAllAsync(SimulatedProgram program, LoadSender sender, IEnumerable<LoadOperation> operations)
+    private async Task SendAllAsync(ProgramProcess program, LoadSender sender, IEnumerable<LoadOperation> operations)
     {
         foreach (var operation in operations)
             while (!await TrySendAsync(sender, operation))

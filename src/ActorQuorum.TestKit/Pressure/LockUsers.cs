@@ -1,4 +1,5 @@
 using ActorQuorum.Locks;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.Pressure;
@@ -31,10 +32,10 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
 
     public void StopTaking() => _isStopping = true;
 
-    private static QuorumLocks CreateLocks(SimulatedProgram program, SimulatedGateway gateway) =>
+    private static QuorumLocks CreateLocks(ProgramProcess program, SimulatedGateway gateway) =>
         new(new(gateway), new() { TimeToLive = s_timeToLive, Holder = program.Name, Time = program.Time });
 
-    private async Task HoldAsync(SimulatedProgram program, SimulatedGateway gateway)
+    private async Task HoldAsync(ProgramProcess program, SimulatedGateway gateway)
     {
         await using var locks = CreateLocks(program, gateway);
         await using var held = await locks.AcquireAsync("held");
@@ -44,7 +45,7 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
         if (!IsDisturbed) context.Report("HoldersKeepTheirLeases", $"a holder has lost its lock, although all members are healthy");
     }
 
-    private async Task TakeLocksAsync(SimulatedProgram program, SimulatedGateway gateway)
+    private async Task TakeLocksAsync(ProgramProcess program, SimulatedGateway gateway)
     {
         IsTaking = true;
         for (var number = 1; !_isStopping; number++)
@@ -61,7 +62,7 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
     }
 
     /// <summary>Returns null, or why the lock was not taken.</summary>
-    private async Task<string?> TryTakeAsync(SimulatedProgram program, SimulatedGateway gateway, string name)
+    private async Task<string?> TryTakeAsync(ProgramProcess program, SimulatedGateway gateway, string name)
     {
         await using var locks = CreateLocks(program, gateway);
         using var timeout = new CancellationTokenSource(s_timeToLive, program.Time);

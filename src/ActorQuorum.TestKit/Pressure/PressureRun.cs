@@ -58,7 +58,7 @@ internal sealed class PressureRun
             Load();
             CleanUp();
             Recover();
-            _context.Programs.Thread.ThrowIfLeft();
+            _context.Programs.Host.ThrowIfLeft();
         }
         catch (GuaranteeViolationException violation)
         {

@@ -7,6 +7,7 @@ internal sealed class Links<TNode>(Simulation simulation)
     private static readonly TimeSpan s_defaultMaxLatency = TimeSpan.FromMilliseconds(2);
     private readonly Dictionary<(TNode From, TNode To), TimeSpan> _lastDelivery = [];
     private readonly HashSet<(TNode From, TNode To)> _cuts = [];
+    private HashSet<(TNode From, TNode To)> _partition = [];
 
     public TimeSpan MinLatency { get; set; } = TimeSpan.FromMicroseconds(100);
 
@@ -17,12 +18,17 @@ internal sealed class Links<TNode>(Simulation simulation)
 
     public void Cut(TNode from, TNode to) => _cuts.Add((from, to));
 
-    public bool IsCut(TNode from, TNode to) => _cuts.Count > 0 && _cuts.Contains((from, to));
+    /// <summary>Cuts these links instead of those of the previous partition.</summary>
+    public void Partition(IEnumerable<(TNode From, TNode To)> links) => _partition = [.. links];
+
+    public bool IsCut(TNode from, TNode to) =>
+        (_cuts.Count > 0 && _cuts.Contains((from, to))) || (_partition.Count > 0 && _partition.Contains((from, to)));
 
     /// <summary>Removes all cuts, losses and delays.</summary>
     public void Heal()
     {
         _cuts.Clear();
+        _partition.Clear();
         LostPerThousand = 0;
         MaxLatency = s_defaultMaxLatency;
     }

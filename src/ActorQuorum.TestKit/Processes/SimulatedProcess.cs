@@ -61,12 +61,10 @@ internal sealed class SimulatedProcess
         // Make Akka resolve type names in this assembly's load context, because a test may have loaded a second copy of the
         // assembly.
         using var reflectionScope = AssemblyLoadContext.GetLoadContext(typeof(SimulatedProcess).Assembly)!.EnterContextualReflection();
-        var previous = s_current;
-        s_current = this;
+        using var scope = new Scope(this);
         System = extraSetup is null
             ? ActorSystem.Create(name, settings ?? Settings)
             : ActorSystem.Create(name, ActorSystemSetup.Create(settings ?? Settings, extraSetup));
-        s_current = previous;
     }
 
     /// <summary>The process that is running on this thread, or null.</summary>
@@ -140,16 +138,8 @@ internal sealed class SimulatedProcess
     /// <summary>Runs an action in this process. Exceptions are passed to the caller.</summary>
     public void Run(Action action)
     {
-        var previous = s_current;
-        s_current = this;
-        try
-        {
-            action();
-        }
-        finally
-        {
-            s_current = previous;
-        }
+        using var scope = new Scope(this);
+        action();
     }
 
     public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _node, detail);
@@ -179,12 +169,13 @@ internal sealed class SimulatedProcess
             return;
         }
 
-        var previous = s_current;
-        s_current = this;
-        BeforeMailboxRuns?.Invoke(mailbox);
-        if (RunStep is null) mailbox.Run();
-        else RunStep(mailbox.Run);
-        s_current = previous;
+        using (new Scope(this))
+        {
+            BeforeMailboxRuns?.Invoke(mailbox);
+            if (RunStep is null) mailbox.Run();
+            else RunStep(mailbox.Run);
+        }
+
         EndStep();
     }
 
@@ -197,11 +188,12 @@ internal sealed class SimulatedProcess
             return;
         }
 
-        var previous = s_current;
-        s_current = this;
-        if (RunStep is null) Lifetime.Guard(action);
-        else RunStep(action);
-        s_current = previous;
+        using (new Scope(this))
+        {
+            if (RunStep is null) Lifetime.Guard(action);
+            else RunStep(action);
+        }
+
         EndStep();
     }
 
@@ -210,5 +202,15 @@ internal sealed class SimulatedProcess
     {
         if (Failure is GuaranteeViolationException violation) throw violation;
         Stepped?.Invoke();
+    }
+
+    /// <summary>Makes a process the running one.</summary>
+    private readonly struct Scope : IDisposable
+    {
+        private readonly SimulatedProcess? _previous = s_current;
+
+        public Scope(SimulatedProcess process) => s_current = process;
+
+        public void Dispose() => s_current = _previous;
     }
 }

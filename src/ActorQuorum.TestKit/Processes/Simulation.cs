@@ -22,6 +22,9 @@ internal sealed class Simulation(ulong seed)
 
     public SimulationTrace Trace { get; } = new();
 
+    /// <summary>The thread that last drove the simulation. An async test can continue on another one.</summary>
+    public int ThreadId { get; set; } = Environment.CurrentManagedThreadId;
+
     /// <summary>The number of mailbox runs and scheduled events so far.</summary>
     public long Steps { get; private set; }
 
@@ -29,7 +32,7 @@ internal sealed class Simulation(ulong seed)
     /// Sorts the ready mailboxes before one is chosen. This is needed if an actor has several children, because Akka lists them in an order
     /// that differs between processes.
     /// </summary>
-    public Comparison<IRunnable>? Order { get; init; }
+    public Comparison<IRunnable>? Order { get; set; }
 
     /// <summary>The maximum number of steps before virtual time must advance. Exceeding it indicates an endless message loop.</summary>
     public int MaxStepsPerMoment { get; init; } = 1_000_000;
@@ -48,6 +51,9 @@ internal sealed class Simulation(ulong seed)
     /// <returns>Whether the condition became true.</returns>
     public bool RunUntil(Func<bool> isReached, TimeSpan within)
     {
+        if (SimulatedProcess.Running is not null)
+            throw new InvalidOperationException("only the test can advance the time: in a program, await Task.Delay(delay, program.Time)");
+        ThreadId = Environment.CurrentManagedThreadId;
         var deadline = Now + within;
         while (!isReached())
         {

@@ -1,19 +1,20 @@
 using ActorQuorum.Locks;
+using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>One period in which a program holds a lock or a lease, or runs a singleton.</summary>
-internal sealed class Holder(string name, SimulatedProgram program, long token)
+internal sealed class Holder(string name, ProgramProcess program, long token)
 {
     private readonly CancellationToken _lost;
 
-    public Holder(string name, SimulatedProgram program, QuorumLock held)
+    public Holder(string name, ProgramProcess program, QuorumLock held)
         : this(name, program, held.FencingToken) => (Lock, _lost) = (held, held.Lost);
 
     /// <summary>The name of the lock, the lease or the singleton.</summary>
     public string Name => name;
 
-    public SimulatedProgram Program => program;
+    public ProgramProcess Program => program;
 
     public long Token => token;
 

@@ -1,6 +1,7 @@
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -22,7 +23,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
     private readonly Dictionary<long, long> _serialsByOffset = [];
     private readonly Dictionary<string, long> _deletedTo = [];
     private readonly Projection[] _projections = [new(null), new(Tag)];
-    private readonly List<SimulatedProgram> _started = [];
+    private readonly List<ProgramProcess> _started = [];
     private long _serial;
     private int _acknowledged;
     private bool _isStopping;
@@ -33,7 +34,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         Start("journal writer 1", (program, store) => WriteAsync(program, store, usesTransactions: false));
         Start("journal writer 2", (program, store) => WriteAsync(program, store, hasOlderPlugin));
         foreach (var projection in _projections) Start($"projection {projection.Tag}", (_, store) => ProjectAsync(store, projection));
-        if (!programs.HasOlderRelease) Start("restored journal", (program, _) => ContinueAloneAsync(program));
+        if (!programs.Host.HasOlderRelease) Start("restored journal", (program, _) => ContinueAloneAsync(program));
     }
 
     public void Finish(double withinSeconds)
@@ -53,7 +54,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         if (!holds) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
     }
 
-    private void Start(string name, Func<SimulatedProgram, QuorumStore, Task> step) => programs.Start(name, async (program, gateway) =>
+    private void Start(string name, Func<ProgramProcess, QuorumStore, Task> step) => programs.Start(name, async (program, gateway) =>
     {
         _started.Add(program);
         var store = new RequestQueue().Open(new(gateway), isUrgent: true);
@@ -106,7 +107,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         return highest;
     }
 
-    private async Task WriteAsync(SimulatedProgram program, QuorumStore store, bool usesTransactions)
+    private async Task WriteAsync(ProgramProcess program, QuorumStore store, bool usesTransactions)
     {
         if (_isStopping) return;
         List<(RecordWrite Write, StoredEvent[] Events)> writes = [];
@@ -164,11 +165,11 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
                 Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
     }
 
-    private async Task ContinueAloneAsync(SimulatedProgram program)
+    private async Task ContinueAloneAsync(ProgramProcess program)
     {
         var alone = programs.Cluster.Nodes.Select(node => node.SoloNode).FirstOrDefault(node => node is { IsRunning: true });
         if (alone is null) return;
-        var store = new QuorumStore(new SimulatedGateway(programs, program.Process.Clock, alone));
+        var store = new QuorumStore(new SimulatedGateway(programs.Host, program.Process.Clock, alone));
         await KeepWritingAsync(store, s_ids[0]);
         var (queries, offset, id) = (new JournalQueries(store, s_keys, isLive: false), _projections[0].Offset, $"alone {_serial}");
         var write = CreateWrite(id, 0, out var events);

@@ -1,5 +1,6 @@
 using ActorQuorum.Locks;
 using ActorQuorum.TestKit.Clients;
+using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Programs;
 
@@ -16,7 +17,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
     private static readonly TimeSpan s_maxWorkStep = TimeSpan.FromMilliseconds(300);
 
     private readonly LocksAreExclusive _invariant = programs.Locks;
-    private readonly List<SimulatedProgram> _running = [];
+    private readonly List<ProgramProcess> _running = [];
     private bool _isStopping;
 
     public void Start()
@@ -36,7 +37,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
             "every lock is released, or its holder has learned of its loss", withinSeconds);
     }
 
-    private async Task RunAsync(SimulatedProgram program, SimulatedGateway gateway)
+    private async Task RunAsync(ProgramProcess program, SimulatedGateway gateway)
     {
         _running.Add(program);
         var timeToLive = TimeSpan.FromSeconds(MinTtlSeconds + programs.Random.Below(TtlChoices));
@@ -50,7 +51,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         _running.Remove(program);
     }
 
-    private async Task CompeteAsync(SimulatedProgram program, SimulatedGateway gateway, QuorumLocks locks)
+    private async Task CompeteAsync(ProgramProcess program, SimulatedGateway gateway, QuorumLocks locks)
     {
         while (!_isStopping)
         {
@@ -60,7 +61,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         }
     }
 
-    private async Task<QuorumLock?> TryAcquireAsync(SimulatedProgram program, QuorumLocks locks)
+    private async Task<QuorumLock?> TryAcquireAsync(ProgramProcess program, QuorumLocks locks)
     {
         var wait = programs.Random.Between(TimeSpan.Zero, s_maxWait);
         using var timeout = new CancellationTokenSource(wait, program.Time);
@@ -77,7 +78,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
     }
 
     /// <summary>Works for a random time. If the key was deleted, the work continues until the lock reports the loss.</summary>
-    private async Task WorkAsync(SimulatedProgram program, QuorumLock held, TimeSpan atLeastUntil)
+    private async Task WorkAsync(ProgramProcess program, QuorumLock held, TimeSpan atLeastUntil)
     {
         var holder = new Holder(LockName, program, held);
         void Check()

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Processes;
 using Akka.Actor.Setup;
@@ -24,12 +25,9 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
 
     public LocksAreExclusive Locks { get; } = new(cluster.Simulation, cluster.Coverage);
 
-    /// <summary>A stream of its own, so that the programs do not affect the choices of other clients.</summary>
-    public SplitMix64 Random { get; } = new(options.Seed ^ 0x10C4_5000);
+    public ProgramHost Host { get; } = new(cluster) { Random = new(options.Seed ^ 0x10C4_5000), HasOlderRelease = options.Upgrades };
 
-    public SimulationThread Thread { get; } = new();
-
-    public bool HasOlderRelease => options.Upgrades;
+    public SplitMix64 Random => Host.Random;
 
     public bool HasFaults { get; private set; } = !options.Faults.IsEmpty;
 
@@ -40,14 +38,14 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// <param name="main">The program's work.</param>
     /// <param name="actors">Returns an additional setup for the program's actor system; null for a program without one.</param>
     public void Start(
-        string name, Func<SimulatedProgram, SimulatedGateway, Task> main, Func<SimulatedGateway, DriftingClock, Setup>? actors = null)
+        string name, Func<ProgramProcess, SimulatedGateway, Task> main, Func<SimulatedGateway, DriftingClock, Setup>? actors = null)
     {
         var clock = new DriftingClock(cluster.Simulation);
-        var gateway = new SimulatedGateway(this, clock) { HasSilentCuts = options.SilentCuts && Random.Below(2) == 0 };
+        var gateway = new SimulatedGateway(Host, clock) { HasSilentCuts = options.SilentCuts && Random.Below(2) == 0 };
         var process = actors is null
             ? new SimulatedProcess(cluster.Simulation, clock)
             : new SimulatedProcess(cluster.Simulation, 0, clock, extraSetup: actors(gateway, clock));
-        var program = new SimulatedProgram(this, name, process);
+        var program = new ProgramProcess(Host, name, process);
         program.Start(() => main(program, gateway));
         ScheduleFault(program, gateway, () => Start(name, main, actors));
     }
@@ -57,7 +55,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// The connection is slow before it breaks, so that the last renewal is old when it arrives.
     /// </summary>
     /// <returns>The time until which the holder should work.</returns>
-    public TimeSpan MaybeDisturb(SimulatedProgram program, SimulatedGateway gateway)
+    public TimeSpan MaybeDisturb(ProgramProcess program, SimulatedGateway gateway)
     {
         var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
         if (!HasFaults || Random.Below(HoldersPerDisturbance) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
@@ -68,7 +66,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         return cluster.Now + delay + duration;
     }
 
-    private void ScheduleFault(SimulatedProgram program, SimulatedGateway gateway, Action restart) =>
+    private void ScheduleFault(ProgramProcess program, SimulatedGateway gateway, Action restart) =>
         cluster.Simulation.After(Random.Between(TimeSpan.Zero, s_maxFaultInterval), () =>
         {
             if (!HasFaults) return;
@@ -79,7 +77,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
             else ScheduleFault(program, gateway, restart);
         });
 
-    private void Inject(FaultKind fault, TimeSpan duration, SimulatedProgram program, SimulatedGateway gateway)
+    private void Inject(FaultKind fault, TimeSpan duration, ProgramProcess program, SimulatedGateway gateway)
     {
         cluster.TraceFault($"{fault} of {program.Name} for {duration.TotalMilliseconds:F0} ms");
         switch (fault)

@@ -1,3 +1,4 @@
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
 using Akka.Coordination;
@@ -5,7 +6,7 @@ using Akka.Coordination;
 namespace ActorQuorum.AkkaHosting.Tests.Simulation;
 
 /// <summary>Uses a lease as a shard does: it runs a child while it holds the lease, and stops the child when the lease is lost.</summary>
-internal sealed class LeaseOwner(ProgramSet programs, SimulatedProgram program, SimulatedGateway gateway, QuorumLease lease)
+internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, SimulatedGateway gateway, QuorumLease lease)
     : UntypedActor
 {
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(1);

@@ -1,5 +1,6 @@
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Clients;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
 using Akka.Configuration;
@@ -14,7 +15,7 @@ internal sealed class LeaseWorkload(ProgramSet programs) : IWorkload
 
     private const int Systems = 3;
 
-    private readonly List<SimulatedProgram> _started = [];
+    private readonly List<ProgramProcess> _started = [];
     private bool _isFinished;
 
     public void Start()
@@ -39,7 +40,7 @@ internal sealed class LeaseWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _started) program.Process.Crash();
     }
 
-    private Task StartOwnerAsync(SimulatedProgram program, SimulatedGateway gateway)
+    private Task StartOwnerAsync(ProgramProcess program, SimulatedGateway gateway)
     {
         if (_isFinished) return Task.CompletedTask;
         _started.Add(program);

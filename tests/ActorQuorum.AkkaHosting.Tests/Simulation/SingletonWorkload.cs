@@ -1,6 +1,7 @@
 using ActorQuorum.AkkaHosting.Singletons;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Programs;
 using Akka.Actor;
@@ -22,7 +23,7 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
 
     private readonly SimulatedCluster _cluster = programs.Cluster;
     private readonly LocksAreExclusive _invariant = programs.Locks;
-    private readonly Dictionary<int, SimulatedProgram> _programs = [];
+    private readonly Dictionary<int, ProgramProcess> _programs = [];
     private bool _isFinished;
 
     /// <summary>Follows the restarts and the clock drift of the nodes.</summary>
@@ -48,7 +49,7 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _programs.Values) program.Process.Crash();
     }
 
-    private SimulatedProgram StartProgram(SimulatedNode node)
+    private ProgramProcess StartProgram(SimulatedNode node)
     {
         var clock = new DriftingClock(_cluster.Simulation);
         var store = new QuorumStore(new SimulatedGateway(programs, clock, node));
@@ -57,12 +58,12 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
         {
             Host = node.Process,
         };
-        var program = new SimulatedProgram(programs, $"the singleton on {node.Name}", process);
+        var program = new ProgramProcess(programs, $"the singleton on {node.Name}", process);
         program.Start(() => RunAsync(program, node));
         return program;
     }
 
-    private async Task RunAsync(SimulatedProgram program, SimulatedNode node)
+    private async Task RunAsync(ProgramProcess program, SimulatedNode node)
     {
         var system = program.Process.System;
         QuorumSingleton.Host(system, Name, term => CreateWorker(new(Name, program, term)), program.Time);
@@ -81,7 +82,7 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
     }
 
     /// <summary>Pauses only the actor system, as if its threads were starved. The pauses of nodes are often too short.</summary>
-    private void PauseDuringHandOver(SimulatedProgram program, SimulatedNode node)
+    private void PauseDuringHandOver(ProgramProcess program, SimulatedNode node)
     {
         program.Process.Pause(programs.Random.Between(TimeSpan.Zero, s_maxPause));
         _cluster.Simulation.After(TimeSpan.Zero, () => _cluster.HandOver(node));

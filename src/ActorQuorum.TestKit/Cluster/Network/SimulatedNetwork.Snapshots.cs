@@ -38,16 +38,12 @@ internal sealed partial class SimulatedNetwork
             return true;
         }
 
-        if (IsCut(link.From, link.To) || Chance(LostPerThousand))
-        {
-            Recorder?.Sent(link.From, link.To, message, delay: null);
-            return true;
-        }
-
+        if (Loses(source, target, message)) return true;
         var outgoing = message is SnapshotChunk chunk ? MaybeCorrupt(chunk) : message;
         var transmission = TimeSpan.FromMilliseconds(
             message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
-        var delay = _links.RandomDelay(link.From, link.To, transmission: transmission + GetSlowTransmission(link, message));
+        var extra = Rules.GetDelay(source.Name, target.Name, message);
+        var delay = _links.RandomDelay(link.From, link.To, extra, transmission + GetSlowTransmission(link, message));
         var sent = Recorder?.Sent(link.From, link.To, outgoing, delay);
         var header = source.HeaderTo(link.To);
         target.Process.After(delay, () =>
@@ -55,6 +51,7 @@ internal sealed partial class SimulatedNetwork
             var isLost = _cutConnections.GetValueOrDefault(link) != connection || IsCut(link.From, link.To) || !target.IsPeer(link.From)
                 || !target.AcceptsRelease(header);
             Recorder?.Arrived(sent, isLost);
+            Subscriptions.OnMessage(source.Name, target.Name, outgoing, isLost);
             if (isLost) return;
             target.Process.Trace(TraceKind.Delivery, source.Number);
             target.Deliver(link.From, outgoing);

@@ -1,7 +1,6 @@
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Invariants;
-using ActorQuorum.TestKit.Network;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Network;
@@ -41,12 +40,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>The rate at which Raft messages are reordered, as when an old connection delivers them late.</summary>
     public int ReorderedPerThousand { get; set; }
 
-    public Func<MessageInTransit, bool>? Drop { get; set; }
+    public MessageRules Rules { get; private set; } = new();
 
-    public Func<MessageInTransit, bool>? Duplicate { get; set; }
-
-    /// <summary>Returns an additional delay for a message. Later messages on the link also wait.</summary>
-    public Func<MessageInTransit, TimeSpan>? Delay { get; set; }
+    public Events.Subscriptions Subscriptions { get; } = new(simulation);
 
     /// <summary>Whether a command is a numbered write that is in the committed log.</summary>
     public Func<ReadOnlyMemory<byte>, bool> IsCommitted { get; init; } = static _ => false;
@@ -87,13 +83,22 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         Recorder?.Cut(from, to);
     }
 
+    /// <inheritdoc cref="Links{TNode}.Partition"/>
+    public void Partition(IReadOnlyList<(MemberId From, MemberId To)> links)
+    {
+        _links.Partition(links);
+        foreach (var (from, to) in links) Recorder?.Cut(from, to);
+    }
+
+    public bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
+
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
     {
         _links.Heal();
         Recorder?.Healed();
         DuplicatedPerThousand = ReorderedPerThousand = 0;
-        (Drop, Duplicate, Delay) = (null, null, null);
+        Rules = new();
     }
 
     /// <summary>Sends a message. Returns true if the network accepted the message, even if it is then lost.</summary>
@@ -103,24 +108,16 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         if (!target.Admits(source) || !target.IsPeer(from)) return false;
         if (EncodesMessages) message = RoundTrip(source, target, message);
         if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
-        var hasRules = Drop is not null || Duplicate is not null || Delay is not null;
-        var inTransit = hasRules ? new MessageInTransit(source.Name, target.Name, GetKind(message)) : default;
-        if (IsCut(from, to) || Drop?.Invoke(inTransit) == true || Chance(LostPerThousand))
-        {
-            Recorder?.Sent(from, to, message, delay: null);
-            return true;
-        }
-
-        var delay = Delay?.Invoke(inTransit) ?? TimeSpan.Zero;
-
-        if (message is Forward or RequestBatch && (Duplicate?.Invoke(inTransit) == true || Chance(DuplicatedPerThousand)))
+        if (Loses(source, target, message)) return true;
+        var delay = Rules.GetDelay(source.Name, target.Name, message);
+        if (message is Forward or RequestBatch && (Rules.Duplicates(source.Name, target.Name, message) || Chance(DuplicatedPerThousand)))
             foreach (var forward in message is RequestBatch batch ? batch.Forwards : [(Forward)message])
                 RepeatLater((from, to), forward);
 
         var isRaftMessage = message is Consensus;
         if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
         else DeliverInOrder((from, to), message, target, delay);
-        if (isRaftMessage && Duplicate?.Invoke(inTransit) == true) DeliverInOrder((from, to), message, target, delay);
+        if (isRaftMessage && Rules.Duplicates(source.Name, target.Name, message)) DeliverInOrder((from, to), message, target, delay);
         if (isRaftMessage && Chance(DuplicatedPerThousand)) DeliverLate((from, to), message, target);
         return true;
     }
@@ -133,9 +130,16 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         return MessageEncoding.Decode(MessageEncoding.GetManifest(message), header, body);
     }
 
-    private static string GetKind(PeerMessage message) => message is Consensus(var raft) ? raft.GetType().Name : message.GetType().Name;
-
-    private bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
+    /// <summary>Decides whether a message is lost as it leaves, and reports the loss.</summary>
+    private bool Loses(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
+    {
+        var from = source.Identity.Self;
+        var to = target.Identity.Self;
+        if (!IsCut(from, to) && !Rules.Drops(source.Name, target.Name, message) && !Chance(LostPerThousand)) return false;
+        Recorder?.Sent(from, to, message, delay: null);
+        Subscriptions.OnMessage(source.Name, target.Name, message, isLost: true);
+        return true;
+    }
 
     private bool Chance(int perThousand) => _links.Chance(perThousand);
 
@@ -167,11 +171,13 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private void Deliver((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay)
     {
         var sent = Recorder?.Sent(link.From, link.To, message, delay);
+        var from = _endpoints[link.From].Name;
         var header = _endpoints[link.From].HeaderTo(link.To);
         receiver.Process.After(delay, () =>
         {
             var isLost = IsCut(link.From, link.To) || !receiver.IsPeer(link.From) || !receiver.AcceptsRelease(header);
             Recorder?.Arrived(sent, isLost);
+            Subscriptions.OnMessage(from, receiver.Name, message, isLost);
             if (isLost) return;
             receiver.Process.Trace(TraceKind.Delivery, _endpoints.TryGetValue(link.From, out var sender) ? sender.Number : 0);
             receiver.Deliver(link.From, message);

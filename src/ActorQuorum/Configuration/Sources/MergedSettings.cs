@@ -22,6 +22,7 @@ internal sealed class MergedSettings
             missing.AddRange(missingHere);
         }
 
+        if (sources.Text is { } text) files.Add(HoconFiles.ReadText(text, sources.Name));
         MissingIncludes = missing;
         Ignored = [.. IgnoredSettings.Find(files, sources.VariableNames)];
         Start = sources.Files is [var first, ..] ? new(first, 1) : new(sources.Name, 0);

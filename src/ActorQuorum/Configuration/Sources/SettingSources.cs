@@ -6,6 +6,9 @@ internal sealed record SettingSources
     /// <summary>The paths of HOCON or JSON files.</summary>
     public IReadOnlyList<string> Files { get; init; } = [];
 
+    /// <summary>HOCON that is not in a file, or null.</summary>
+    public string? Text { get; init; }
+
     /// <summary>Variables, flags and the like, with one list for each source.</summary>
     public IReadOnlyList<IReadOnlyList<Setting>> Layers { get; init; } = [];
 

@@ -3,12 +3,12 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Processes;
 using Google.Protobuf;
 
-namespace ActorQuorum.TestKit.Programs;
+namespace ActorQuorum.TestKit.Cluster.Programs;
 
 /// <summary>Connects a program to the simulated nodes. Like a client, it uses one node until a request fails.</summary>
 /// <param name="programs">The programs of the run.</param>
@@ -16,7 +16,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// <param name="embeddedNode">The node in the program's process, or null. The program then uses no other node.</param>
 /// <param name="cluster">The cluster, if it is not that of the programs.</param>
 internal sealed class SimulatedGateway(
-    ProgramSet programs, DriftingClock clock, SimulatedNode? embeddedNode = null, SimulatedCluster? cluster = null) : IStoreGateway
+    ProgramHost programs, DriftingClock clock, SimulatedNode? embeddedNode = null, SimulatedCluster? cluster = null) : IStoreGateway
 {
     private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromMilliseconds(800);
@@ -39,6 +39,9 @@ internal sealed class SimulatedGateway(
     /// <summary>Whether a lost request fails only after the cut, as when a firewall drops packets.</summary>
     public bool HasSilentCuts { get; init; }
 
+    /// <summary>Null if the program reaches all nodes.</summary>
+    public ProgramReach? Reach { get; init; }
+
     private TimeSpan Silence => HasSilentCuts && IsCut ? CutUntil - _cluster.Now : TimeSpan.Zero;
 
     private bool IsCut => _cluster.Now < CutUntil;
@@ -46,7 +49,7 @@ internal sealed class SimulatedGateway(
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         if (!programs.HasOlderRelease || !Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange)
-            return await SendAsync(RequestKind.Command, Consistency.Linearizable, command, cancellationToken);
+            return await SendAsync(RequestKind.Command, Consistency.Linearizable, command, cancellationToken).AnyContext();
 
         // Every real release can delete keys, but the older of the SimulatedReleases needs a transaction for that.
         var delete = new RequestOp { RequestDeleteRange = DeleteRangeRequest.Parser.ParseFrom(request.Span) };
@@ -59,11 +62,13 @@ internal sealed class SimulatedGateway(
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
         SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, cancellationToken);
 
+    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        FollowAsync(keys, fromRevision == 0 ? _cluster.LatestRevision + 1 : fromRevision, cancellationToken);
+
     /// <summary>Reconnects regularly, because a node that has crashed does not end its watches.</summary>
-    public async IAsyncEnumerable<StoreChanges> WatchAsync(
+    private async IAsyncEnumerable<StoreChanges> FollowAsync(
         KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        ArgumentOutOfRangeException.ThrowIfZero(fromRevision);
         while (true)
         {
             using var timeout = new CancellationTokenSource(s_watchReconnectInterval, clock);
@@ -72,15 +77,14 @@ internal sealed class SimulatedGateway(
             {
                 var changes = StoreWatch.ReadAsync(node.Watches, keys, fromRevision, now: 0, connection.Token);
                 await using var watch = changes.GetAsyncEnumerator(connection.Token);
-                while (await TryMoveNextAsync(watch) && !IsCut)
+                while (await TryMoveNextAsync(watch).AnyContext() && Reaches(node))
                 {
                     fromRevision = watch.Current.Revision + 1;
                     yield return watch.Current;
                 }
             }
 
-            await Task.Delay(Timeout.InfiniteTimeSpan, clock, connection.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Timeout.InfiniteTimeSpan, clock, connection.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             cancellationToken.ThrowIfCancellationRequested();
 
             // A real client asks the node to end a watch without a leader, so it does not stay with a removed member.
@@ -91,19 +95,23 @@ internal sealed class SimulatedGateway(
     private static async Task<bool> TryMoveNextAsync(IAsyncEnumerator<StoreChanges> watch)
     {
         var next = watch.MoveNextAsync().AsTask();
-        await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)next).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
 
         // A damaged value, or the crash of a node with value files, ends the connection.
         var hasEnded = next.Exception?.InnerException is QuorumException { Error: QuorumError.Refused or QuorumError.Stopped };
         return !next.IsCanceled && !hasEnded && await next;
     }
 
+    private bool Reaches(SimulatedNode node) => !IsCut && Reach?.Includes(node) != false;
+
+    private bool CanConnect(SimulatedNode? node) => node is { IsRunning: true } && Reach?.Includes(node) != false;
+
     private SimulatedNode? Connect()
     {
         if (embeddedNode is not null) return embeddedNode;
-        if (_node is not { IsRunning: true })
+        if (!CanConnect(_node))
         {
-            var running = _cluster.Nodes.Where(node => node.IsRunning).ToArray();
+            var running = _cluster.Nodes.Where(CanConnect).ToArray();
             _node = running.Length == 0 ? null : running[programs.Random.Below(running.Length)];
         }
 
@@ -114,12 +122,12 @@ internal sealed class SimulatedGateway(
         RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        if (!programs.Thread.CheckCurrent()) programs.Thread.ThrowIfLeft();
+        if (!programs.Thread.CheckCurrent()) programs.ThrowIfLeft();
         var response = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var node = Connect();
         Transmit(() =>
         {
-            if (IsCut || node is not { IsRunning: true } || (embeddedNode is not null && clock.Process!.IsStopped))
+            if (node is not { IsRunning: true } || !Reaches(node) || (embeddedNode is not null && clock.Process!.IsStopped))
             {
                 LoseConnection(kind, response);
                 return;
@@ -128,7 +136,7 @@ internal sealed class SimulatedGateway(
             var request = _cluster.Send(node, kind, consistency, payload);
             request.Completed = () => Transmit(() => Respond(kind, node, request, response));
         });
-        using (cancellationToken.UnsafeRegister(_ => Cancel(response, cancellationToken), null)) return await response.Task;
+        using (cancellationToken.UnsafeRegister(_ => Cancel(response, cancellationToken), null)) return await response.Task.AnyContext();
     }
 
     private void Cancel(TaskCompletionSource<CommandResult> response, CancellationToken cancellationToken)
@@ -138,7 +146,7 @@ internal sealed class SimulatedGateway(
 
     private void Respond(RequestKind kind, SimulatedNode node, SimulatedRequest request, TaskCompletionSource<CommandResult> response)
     {
-        if (IsCut)
+        if (!Reaches(node))
         {
             LoseConnection(kind, response);
         }

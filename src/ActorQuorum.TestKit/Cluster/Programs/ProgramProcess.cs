@@ -2,19 +2,19 @@ using ActorQuorum.Core;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Processes;
 
-namespace ActorQuorum.TestKit.Programs;
+namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>A user's process. Its tasks, timers and actors run on the simulation's thread, and only while the process runs.</summary>
-internal sealed class SimulatedProgram
+/// <summary>A workload's process. Its tasks, timers and actors run on the simulation's thread, while the process runs.</summary>
+internal sealed class ProgramProcess
 {
     private static readonly TimeSpan s_maxTaskDelay = TimeSpan.FromMicroseconds(200);
 
-    private readonly ProgramSet _set;
+    private readonly ProgramHost _host;
     private readonly Context _context;
 
-    public SimulatedProgram(ProgramSet set, string name, SimulatedProcess process)
+    public ProgramProcess(ProgramHost host, string name, SimulatedProcess process)
     {
-        (_set, Name, Process, _context) = (set, name, process, new(this));
+        (_host, Name, Process, _context) = (host, name, process, new(this));
         process.RunStep = step => Run(_context, step);
         process.Stepped = EndStep;
     }
@@ -26,12 +26,12 @@ internal sealed class SimulatedProgram
     public TimeProvider Time => Process.Clock;
 
     /// <summary>Whether the process is paused, or has just resumed and may have overdue timers.</summary>
-    public bool IsPaused => _set.Cluster.Now <= Process.PausedUntil;
+    public bool IsPaused => _host.Cluster.Now <= Process.PausedUntil;
 
     /// <summary>Called after each step, inside the program.</summary>
     public Action? Stepped { get; set; }
 
-    private SplitMix64 Random => _set.Random;
+    private SplitMix64 Random => _host.Random;
 
     /// <summary>Starts a task. If it throws, the run fails.</summary>
     public void Start(Func<Task> work) => Process.After(TimeSpan.Zero, () => _ = GuardAsync(work));
@@ -60,19 +60,19 @@ internal sealed class SimulatedProgram
     {
         var previous = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(context);
-        Process.Lifetime.Guard(() => _set.Thread.Run(action));
+        Process.Lifetime.Guard(() => _host.Thread.Run(action));
         SynchronizationContext.SetSynchronizationContext(previous);
     }
 
     private void EndStep()
     {
         if (Stepped is { } stepped) Run(stepped);
-        _set.Thread.ThrowIfLeft();
+        _host.ThrowIfLeft();
         if (Process.Failure is { } error)
             throw error as GuaranteeViolationException ?? new GuaranteeViolationException("NoUnexpectedError", $"{Name} failed: {error}");
     }
 
-    private sealed class Context(SimulatedProgram program) : SchedulingContext
+    private sealed class Context(ProgramProcess program) : SchedulingContext
     {
         public override TimeProvider Time => program.Time;
 
@@ -83,7 +83,7 @@ internal sealed class SimulatedProgram
 
         public override void Post(SendOrPostCallback d, object? state)
         {
-            if (program._set.Thread.CheckCurrent())
+            if (program._host.Thread.CheckCurrent())
                 program.Process.After(program.Random.Between(TimeSpan.Zero, s_maxTaskDelay), () => d(state));
         }
     }

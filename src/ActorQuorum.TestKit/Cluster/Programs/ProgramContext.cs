@@ -1,0 +1,53 @@
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Programs;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+
+namespace ActorQuorum.TestKit.Cluster;
+
+/// <summary>The services of a <see cref="SimulatedProgram"/>. Only its own code can use them, and a restart replaces them.</summary>
+public sealed class ProgramContext
+{
+    private readonly UserProcess _process;
+
+    internal ProgramContext(UserProcess process, ProgramReach reach)
+    {
+        _process = process;
+        Store = new(new OwnedGateway(new SimulatedGateway(process.Host, process.Process.Clock) { Reach = reach }, process));
+    }
+
+    /// <summary>The program's name.</summary>
+    public string Name => _process.Name;
+
+    /// <summary>The cluster's store, through the simulated network.</summary>
+    public QuorumStore Store { get; }
+
+    /// <summary>The cluster's leases.</summary>
+    public QuorumLeases Leases => Store.Leases;
+
+    /// <summary>Locks with the default options. For others, create a <see cref="QuorumLocks"/> on <see cref="Store"/>.</summary>
+    public QuorumLocks Locks => field ??= new(Store, new() { Holder = Name, Time = Time });
+
+    /// <summary>The process's clock. Pass it to <c>Task.Delay</c>, <c>CancellationTokenSource</c> and <c>PeriodicTimer</c>.</summary>
+    public TimeProvider Time => _process.Process.Clock;
+
+    /// <inheritdoc cref="SimulatedCluster.Random"/>
+    public Random Random => _process.Host.Cluster.Random;
+
+    /// <summary>Creates a local actor system that runs in virtual time, and pauses and crashes with this process.</summary>
+    /// <param name="config">Akka's settings. The simulator overrides those for threads, time, logging and remoting.</param>
+    /// <returns>The actor system.</returns>
+    public ActorSystem CreateActorSystem(Config? config = null) => _process.CreateActorSystem(config);
+
+    /// <summary>Writes a line to the cluster's log, and to the last events that a failed seed prints.</summary>
+    /// <param name="text">The line.</param>
+    public void Log(string text)
+    {
+        var host = _process.Host;
+        if (!host.Thread.CheckCurrent()) return;
+        host.Cluster.Simulation.Trace.AddUnhashed(host.Cluster.Now, $"{Name}: {text}");
+        host.Log.Publish(new Info(Name, typeof(SimulatedProgram), text));
+    }
+}

@@ -1,0 +1,109 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Text.RegularExpressions;
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster;
+
+/// <summary>A process that runs your code beside a <see cref="SimulatedCluster"/>. The cluster can cut it off, pause or crash it.</summary>
+public sealed partial class SimulatedProgram
+{
+    private readonly ProgramHost _host;
+    private readonly Func<ProgramContext, Task>? _main;
+    private UserProcess _process;
+    private ProgramContext _context;
+
+    internal SimulatedProgram(ProgramHost host, string name, Func<ProgramContext, Task>? main)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        if (!ValidName().IsMatch(name))
+            throw new ArgumentException($"'{name}' is no name for a program: use up to 64 letters and digits, with - or _", nameof(name));
+        _host = host;
+        _main = main;
+        Name = name;
+        Reach = new(name);
+        Start();
+    }
+
+    /// <summary>The program's name.</summary>
+    public string Name { get; }
+
+    /// <summary>Whether the process is alive. It stays alive after its main function has returned.</summary>
+    public bool IsRunning => !Process.IsStopped;
+
+    /// <summary>Whether the main function has returned since the last start.</summary>
+    public bool IsCompleted { get; private set; }
+
+    internal ProgramReach Reach { get; }
+
+    internal SimulatedProcess Process => _process.Process;
+
+    /// <summary>Runs async code in this process, and advances the time until that code ends.</summary>
+    /// <typeparam name="T">The type of the result.</typeparam>
+    /// <param name="work">The code. Its exception is thrown to the caller.</param>
+    /// <param name="withinSeconds">The timeout in virtual seconds.</param>
+    /// <returns>The result.</returns>
+    /// <exception cref="TimeoutException">The code did not end in time.</exception>
+    public T Run<T>(Func<ProgramContext, Task<T>> work, double withinSeconds = 60) =>
+        RunUntilEnded(work, withinSeconds).GetAwaiter().GetResult();
+
+    /// <summary>Runs async code in this process, and advances the time until that code ends.</summary>
+    /// <param name="work">The code. Its exception is thrown to the caller.</param>
+    /// <param name="withinSeconds">The timeout in virtual seconds.</param>
+    /// <exception cref="TimeoutException">The code did not end in time.</exception>
+    public void Run(Func<ProgramContext, Task> work, double withinSeconds = 60) =>
+        RunUntilEnded(work, withinSeconds).GetAwaiter().GetResult();
+
+    /// <inheritdoc/>
+    public override string ToString() => Name;
+
+    [MemberNotNull(nameof(_process), nameof(_context))]
+    internal void Start()
+    {
+        IsCompleted = false;
+        _process = new(_host, Name);
+        _context = new(_process, Reach);
+        _process.Start(() => _ = RunMainAsync());
+    }
+
+    internal string Describe() =>
+        !IsRunning ? $"{Name} stopped"
+        : _host.Cluster.Now < Process.PausedUntil ? $"{Name} paused"
+        : IsCompleted ? $"{Name} completed"
+        : $"{Name} awaits a task (a delay or timeout without program.Time never ends)";
+
+    [GeneratedRegex(@"^[a-zA-Z0-9][a-zA-Z0-9_-]{0,63}\z")]
+    private static partial Regex ValidName();
+
+    private async Task RunMainAsync()
+    {
+        try
+        {
+            if (_main is not null) await _main(_context);
+            IsCompleted = true;
+        }
+#pragma warning disable CA1031 // The end of the step throws it to the test.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            Process.Lifetime.Fail(error);
+        }
+    }
+
+    private TTask RunUntilEnded<TTask>(Func<ProgramContext, TTask> work, double withinSeconds)
+        where TTask : Task
+    {
+        ArgumentNullException.ThrowIfNull(work);
+        if (!IsRunning) throw new InvalidOperationException($"{Name} is not running; restart it first");
+
+        // The outer task keeps an exception that the work throws before it returns its own task.
+        Task<TTask>? started = null;
+        _process.Start(() => started = StartAsync());
+        _host.Cluster.RunUntil(
+            () => started is { IsCompletedSuccessfully: false } or { Result.IsCompleted: true },
+            $"the code in {Name} ends. Its delays and timeouts need program.Time", withinSeconds);
+        return started!.GetAwaiter().GetResult();
+
+        async Task<TTask> StartAsync() => work(_context);
+    }
+}

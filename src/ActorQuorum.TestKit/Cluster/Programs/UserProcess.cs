@@ -1,0 +1,104 @@
+using ActorQuorum.Scheduling;
+using ActorQuorum.TestKit.Actors;
+using ActorQuorum.TestKit.Cluster.Scripts;
+using ActorQuorum.TestKit.Processes;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Event;
+
+namespace ActorQuorum.TestKit.Cluster.Programs;
+
+/// <summary>Runs a user's tasks, timers and actors on the simulation's thread, from one start of a program to its crash.</summary>
+/// <remarks>
+/// Actors, timers and our libraries run without a synchronization context. So when they complete a task, <c>PipeTo</c> continues on this
+/// thread, and <c>ReceiveAsync</c> in its actor. Only the user's main code has one, which keeps <c>Task.Yield</c> off the thread pool.
+/// </remarks>
+internal sealed class UserProcess
+{
+    private static readonly TimeSpan s_maxTaskDelay = TimeSpan.FromMicroseconds(200);
+    private static readonly Config s_overrides = "akka { loglevel = INFO, coordinated-shutdown.run-by-actor-system-terminate = off }";
+    private static readonly BootstrapSetup s_defaultSettings = SimulatedProcess.CreateSetup(s_overrides, Config.Empty);
+
+    private readonly LibraryContext _library;
+    private readonly MainContext _main;
+
+    public UserProcess(ProgramHost host, string name)
+    {
+        Host = host;
+        Name = name;
+        _library = new(this);
+        _main = new(this);
+        Process = new(Simulation, new(Simulation)) { Accepts = _ => host.Thread.CheckCurrent(), RunStep = RunStep, Stepped = EndStep };
+    }
+
+    public ProgramHost Host { get; }
+
+    public string Name { get; }
+
+    public SimulatedProcess Process { get; }
+
+    public bool IsCurrent => SchedulingContext.Ambient == _library;
+
+    private Simulation Simulation => Host.Cluster.Simulation;
+
+    /// <summary>Runs the user's code in the next step.</summary>
+    public void Start(Action work)
+    {
+        Simulation.ThreadId = Environment.CurrentManagedThreadId;
+        Process.After(TimeSpan.Zero, () => Run(_main, work));
+    }
+
+    public ActorSystem CreateActorSystem(Config? config)
+    {
+        Simulation.Order = AkkaInternals.CompareByPath;
+        var settings = config is null ? s_defaultSettings : SimulatedProcess.CreateSetup(s_overrides, config);
+        var actors = new SimulatedProcess(Simulation, 0, Process.Clock, name: Name, settings: settings)
+        {
+            Host = Process, Accepts = Process.Accepts, RunStep = RunStep, Stepped = EndStep,
+        };
+        actors.System.EventStream.Subscribe(new LogListener(Simulation, actors.System, Host.Log.Publish), typeof(LogEvent));
+        return actors.System;
+    }
+
+    private void RunStep(Action step) => Run(context: null, step);
+
+    private void Run(SynchronizationContext? context, Action action)
+    {
+        var previous = SynchronizationContext.Current;
+        var previousAmbient = SchedulingContext.Ambient;
+        SynchronizationContext.SetSynchronizationContext(context);
+        SchedulingContext.Ambient = _library;
+        Process.Lifetime.Guard(() => Host.Thread.Run(action));
+        SchedulingContext.Ambient = previousAmbient;
+        SynchronizationContext.SetSynchronizationContext(previous);
+    }
+
+    private void RunLater(Action action)
+    {
+        if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Between(TimeSpan.Zero, s_maxTaskDelay), action);
+    }
+
+    private void EndStep()
+    {
+        Host.ThrowIfLeft();
+        if (Process.Failure is { } error) throw SeededTest.CreateFailure(Host.Cluster, $"{Name} failed: {error.Message}", error);
+    }
+
+    private sealed class MainContext(UserProcess process) : SynchronizationContext
+    {
+        public override void Post(SendOrPostCallback d, object? state) => process.RunLater(() => process.Run(this, () => d(state)));
+    }
+
+    private sealed class LibraryContext(UserProcess process) : SchedulingContext
+    {
+        public override TimeProvider Time => process.Process.Clock;
+
+        public override string ProcessName => process.Name;
+
+        public override ulong NewId() => process.Host.Random.Next();
+
+        public override void Cancel(CancellationTokenSource source) => process.RunStep(source.Cancel);
+
+        public override void Post(SendOrPostCallback d, object? state) => process.RunLater(() => d(state));
+    }
+}

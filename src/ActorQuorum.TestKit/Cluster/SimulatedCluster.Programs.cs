@@ -1,0 +1,92 @@
+using ActorQuorum.TestKit.Cluster.Programs;
+
+namespace ActorQuorum.TestKit.Cluster;
+
+/// <content>The processes that run a test's own code.</content>
+public sealed partial class SimulatedCluster
+{
+    private readonly List<SimulatedProgram> _programs = [];
+    private ProgramHost? _programHost;
+
+    private ProgramHost ProgramHost => _programHost ??= new(this) { HasUserCode = true };
+
+    private IEnumerable<string> Names => _nodes.Select(node => node.Name).Concat(_programs.Select(program => program.Name));
+
+    /// <summary>It is not among the programs, so no fault can name it.</summary>
+    private SimulatedProgram TestProgram => field ??= new(ProgramHost, "test", main: null);
+
+    /// <summary>Starts a process on a machine of its own, with a client of this cluster. It works while the cluster runs.</summary>
+    /// <param name="name">The name for partitions and traces: up to 64 letters, digits, dashes and underscores.</param>
+    /// <param name="main">Runs now and after each restart. An exception from it fails the test. The process outlives it.</param>
+    /// <returns>The program.</returns>
+    /// <exception cref="ArgumentException">The name is invalid or in use.</exception>
+    public SimulatedProgram StartProgram(string name, Func<ProgramContext, Task>? main = null)
+    {
+        if (Names.Contains(name)) throw new ArgumentException($"the name '{name}' is in use: choose another one", nameof(name));
+        var program = new SimulatedProgram(ProgramHost, name, main);
+        TraceFault($"start {name}");
+        _programs.Add(program);
+        return program;
+    }
+
+    /// <summary>Starts a program whose first step awaits nothing, for example because it only creates actors.</summary>
+    /// <inheritdoc cref="StartProgram(string, Func{ProgramContext, Task})"/>
+    public SimulatedProgram StartProgram(string name, Action<ProgramContext> main)
+    {
+        ArgumentNullException.ThrowIfNull(main);
+        return StartProgram(name, program =>
+        {
+            main(program);
+            return Task.CompletedTask;
+        });
+    }
+
+    /// <summary>Runs async code in a program that reaches all nodes, and advances the time until that code ends.</summary>
+    /// <inheritdoc cref="SimulatedProgram.Run{T}"/>
+    public T Run<T>(Func<ProgramContext, Task<T>> work, double withinSeconds = 60) => TestProgram.Run(work, withinSeconds);
+
+    /// <summary>Runs async code in a program that reaches all nodes, and advances the time until that code ends.</summary>
+    /// <inheritdoc cref="SimulatedProgram.Run(Func{ProgramContext, Task}, double)"/>
+    public void Run(Func<ProgramContext, Task> work, double withinSeconds = 60) => TestProgram.Run(work, withinSeconds);
+
+    /// <summary>Disconnects a program from all nodes, until <see cref="Heal"/>.</summary>
+    /// <param name="program">The program.</param>
+    public void Isolate(SimulatedProgram program)
+    {
+        BeginFault(program, "isolate");
+        program.Reach.Isolate();
+    }
+
+    /// <summary>Suspends a program, like a long garbage collection. Its timers, answers and renewals wait until it resumes.</summary>
+    /// <param name="program">The program.</param>
+    /// <param name="duration">The length of the pause in virtual time.</param>
+    public void Pause(SimulatedProgram program, TimeSpan duration)
+    {
+        BeginFault(program, "pause", FormattableString.Invariant($" for {duration.TotalMilliseconds:F0} ms"));
+        program.Process.Pause(duration);
+    }
+
+    /// <summary>Terminates a program, like kill -9. No <c>finally</c> block runs, and its locks stay until their lease expires.</summary>
+    /// <param name="program">The program.</param>
+    public void Crash(SimulatedProgram program)
+    {
+        BeginFault(program, "crash");
+        program.Process.Crash();
+    }
+
+    /// <summary>Starts a crashed program again, with a new client.</summary>
+    /// <param name="program">The program.</param>
+    public void Restart(SimulatedProgram program)
+    {
+        if (program is { IsRunning: true }) throw new InvalidOperationException($"{program.Name} is running; crash it first");
+        BeginFault(program, "restart");
+        program.Start();
+    }
+
+    private void BeginFault(SimulatedProgram program, string fault, string detail = "")
+    {
+        ArgumentNullException.ThrowIfNull(program);
+        if (!_programs.Contains(program)) throw new ArgumentException($"{program.Name} belongs to another cluster", nameof(program));
+        TraceFault($"{fault} {program.Name}{detail}");
+    }
+}

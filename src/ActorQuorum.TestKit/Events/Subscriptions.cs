@@ -1,0 +1,35 @@
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Processes;
+using Akka.Actor;
+
+namespace ActorQuorum.TestKit.Events;
+
+/// <summary>Tells a test's actors about the events of a cluster. It draws no random number, so a subscription changes no run.</summary>
+internal sealed class Subscriptions(Simulation simulation)
+{
+    private readonly List<(IActorRef Subscriber, Func<IClusterEvent, bool> Matches)> _all = [];
+
+    public void Add(IActorRef subscriber, Func<IClusterEvent, bool> matches) => _all.Add((subscriber, matches));
+
+    public void Remove(IActorRef subscriber) => _all.RemoveAll(subscription => subscription.Subscriber.Path.Equals(subscriber.Path));
+
+    public void OnRoleChanged(RoleChange change)
+    {
+        simulation.Trace.AddUnhashed(simulation.Now, $"Role {change.Node} {change.From} → {change.To} term {change.Term}");
+        Publish(change);
+    }
+
+    public void OnMessage(string from, string to, PeerMessage message, bool isLost)
+    {
+        if (_all.Count == 0) return;
+        var described = MessageDescriptions.Describe(from, to, message);
+        Publish(isLost ? new MessageLost(described) : described);
+    }
+
+    private void Publish(IClusterEvent happened)
+    {
+        var matching = _all.FindAll(subscription => subscription.Matches(happened));
+        foreach (var (subscriber, _) in matching.DistinctBy(subscription => subscription.Subscriber.Path))
+            subscriber.Tell(happened, ActorRefs.NoSender);
+    }
+}
