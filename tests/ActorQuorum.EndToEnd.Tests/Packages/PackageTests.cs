@@ -20,20 +20,7 @@ public sealed class PackageTests : IDisposable
     {
         var (feed, shop, tools) = (In("feed"), In("shop"), In("tools"));
 
-        // The projects were built with the tests, in the same configuration.
-        await DotnetAsync(
-            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}",
-            "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name);
-        Directory.EnumerateFiles(feed, "*.nupkg").Count()
-            .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package has its symbols");
-
-        await File.WriteAllTextAsync(In("nuget.config"), $"""
-            <configuration>
-              <packageSources><add key="folder" value="{feed}" /></packageSources>
-              <config><add key="globalPackagesFolder" value="{In("packages")}" /></config>
-              <fallbackPackageFolders><add key="usual" value="{GetGlobalPackagesFolder()}" /></fallbackPackageFolders>
-            </configuration>
-            """);
+        await PackAsync(feed);
         await File.WriteAllTextAsync(In(Directory.CreateDirectory(shop).FullName, "shop.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
@@ -53,6 +40,40 @@ public sealed class PackageTests : IDisposable
         await DotnetAsync("tool", "install", "ActorQuorum.Cli", "--add-source", feed, "--version", _version, "--tool-path", tools);
         var oldCommand = await CliProcess.RunAsync(CliProcess.StartProgram(In(tools, "actorquorum"), "put"));
         oldCommand.Errors.ShouldStartWith("actorquorum: ");
+    }
+
+    [Fact]
+    public async Task The_partition_tests_pass_outside_the_repository()
+    {
+        await PackAsync(In("feed"));
+        var copy = Directory.CreateDirectory(In("PartitionTests")).FullName;
+        foreach (var file in Directory.GetFiles(In(Repository.Root, "samples/PartitionTests")))
+            File.Copy(file, In(copy, Path.GetFileName(file)));
+        var project = In(copy, "PartitionTests.csproj");
+        await File.WriteAllTextAsync(project, (await File.ReadAllTextAsync(project)).Replace("*-*", _version, StringComparison.Ordinal));
+
+        var output = await DotnetAsync("test", project, "-p:NuGetAudit=false", "-p:RunAnalyzers=false");
+
+        output.ShouldMatch("Failed: +0, Passed: +5,");
+        Directory.Exists(In($"packages/actorquorum.testkit/{_version}")).ShouldBeTrue();
+    }
+
+    private async Task PackAsync(string feed)
+    {
+        // The projects were built with the tests, in the same configuration.
+        await DotnetAsync(
+            "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}",
+            "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name);
+        Directory.EnumerateFiles(feed, "*.nupkg").Count()
+            .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package has its symbols");
+
+        await File.WriteAllTextAsync(In("nuget.config"), $"""
+            <configuration>
+              <packageSources><add key="folder" value="{feed}" /></packageSources>
+              <config><add key="globalPackagesFolder" value="{In("packages")}" /></config>
+              <fallbackPackageFolders><add key="usual" value="{GetGlobalPackagesFolder()}" /></fallbackPackageFolders>
+            </configuration>
+            """);
     }
 
     private static string In(string folder, string name) => Path.Combine(folder, name);
