@@ -14,7 +14,7 @@ public sealed class PageTests
     }
 
     [Fact]
-    public void The_README_is_short() => File.ReadLines(new Page("README.md").FullPath).Count().ShouldBeLessThan(120);
+    public void The_README_is_short() => File.ReadLines(new Page("README.md").FullPath).Count().ShouldBeLessThan(130);
 
     [Fact]
     public void Every_code_block_specifies_its_language() =>

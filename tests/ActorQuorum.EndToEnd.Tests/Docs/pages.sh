@@ -22,14 +22,27 @@ when_settled() {
 }
 
 case $page in
-  README.md#service)
-    one_node
-    HOME=$PWD start csharp-1 app 'is registered at' ;;
-  README.md#tour)
-    stub sleep
+  README.md)
+    mkfifo keyboard
+    replace 'aq cluster' 'aq cluster <>keyboard'
     start 'aq cluster' cluster '→ Leader'
-    for name in n1 n2 n3; do await cluster "$name serving clients"; done
-    run 'aq cluster kill'
+    echo q >keyboard
+    wait "${pids[cluster]}"
+    cp hocon-1 config/n1.conf
+    cat hocon-2 >>config/cluster.conf
+    steady_leader config/cluster.conf
+    mkdir -p src/ActorQuorum.Cli/bin/Release
+    ln -s "$3" src/ActorQuorum.Cli/bin/Release/net10.0
+    replace '.conf &' .conf
+    for name in n1 n2 n3; do take $name.conf run; spawn $name "$step"; done
+    run 'aq put'
+    ready n1 n2 n3
+    run 'aq status' leader
+    leader=$(grep -w leader step.log | grep -ow 'n[123]' | head -n 1)
+    replace %3 "${pids[$leader]}"
+    run 'kill -9'
+    rm "$leader.log"
+    eventually grep -E 'Candidate → Leader' n?.log
     run 'aq get' hello
     run csharp-1 'hello, from the Leader' ;;
   CONTRIBUTING.md)
