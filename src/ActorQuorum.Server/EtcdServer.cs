@@ -71,11 +71,18 @@ public sealed partial class EtcdServer : IAsyncDisposable
     /// <exception cref="IOException">An address is in use or not on this machine, or a certificate cannot be used.</exception>
     internal static async Task CheckAsync(NodeOptions options, ILoggerFactory loggers, CancellationToken cancellationToken)
     {
-        var (log, time) = (loggers.CreateLogger<EtcdServer>(), TimeProvider.System);
+        var log = loggers.CreateLogger<EtcdServer>();
         IEnumerable<ListenAddress> addresses =
             [.. GetClientAddresses(options), .. options.Server.MonitoringAddresses.Select(ListenAddress.ForMonitoring)];
         if (options.Server.AdminAddress is { } admin) addresses = addresses.Append(ListenAddress.ForAdmin(admin));
         foreach (var address in addresses) address.CheckFree(await address.ResolveAsync(log, cancellationToken));
+        CheckCertificates(options);
+    }
+
+    /// <exception cref="IOException">A certificate cannot be used.</exception>
+    internal static void CheckCertificates(NodeOptions options)
+    {
+        var time = TimeProvider.System;
         if (options.Server.Tls is { } tls) _ = new ClientTls(tls, new(NullLogger.Instance, time), NullLogger.Instance, time);
     }
 

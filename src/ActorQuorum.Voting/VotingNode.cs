@@ -1,6 +1,7 @@
 using System.Net;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Core.Voting;
+using ActorQuorum.Hosting;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
@@ -24,14 +25,14 @@ public sealed partial class VotingNode : IAsyncDisposable
     private readonly IEpochStore _epochs;
     private readonly VotingInstruments _instruments;
     private readonly RoleScripts _roles;
-    private readonly ILogger _logger;
+    private readonly NodeLog _log;
     private readonly TaskCompletionSource<VotingStop?> _ending;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _closed;
 
     private VotingNode(
         RealEnvironment environment, VotingActors actors, PeerDiscovery discovery, IEpochStore epochs,
-        TaskCompletionSource<VotingStop?> ending, RoleScripts roles, ILogger logger)
+        TaskCompletionSource<VotingStop?> ending, RoleScripts roles, NodeLog log)
     {
         _environment = environment;
         _actors = actors;
@@ -39,7 +40,7 @@ public sealed partial class VotingNode : IAsyncDisposable
         _epochs = epochs;
         _ending = ending;
         _roles = roles;
-        _logger = logger;
+        _log = log;
         _instruments = new(this, actors.View, discovery.Counters);
         _closed = Task.Run(CloseAtEndAsync);
     }
@@ -69,14 +70,16 @@ public sealed partial class VotingNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         VotingStartup.Check(options);
         RoleScripts.Check(options.Roles);
+        var log = await NodeLog.StartAsync(options.Akka, loggers ?? NullLoggerFactory.Instance).ConfigureAwait(false);
         var started = new StartedComponents();
         try
         {
-            return await StartAsync(options, loggers ?? NullLoggerFactory.Instance, started, cancellationToken).ConfigureAwait(false);
+            return await StartAsync(options, log, started, cancellationToken).ConfigureAwait(false);
         }
         catch
         {
             await started.DisposeAsync().ConfigureAwait(false);
+            await log.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
@@ -122,7 +125,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
     private static async Task<VotingNode> StartAsync(
-        VotingNodeOptions options, ILoggerFactory loggers, StartedComponents started, CancellationToken cancellationToken)
+        VotingNodeOptions options, NodeLog loggers, StartedComponents started, CancellationToken cancellationToken)
     {
         var time = ThreadedTime.Instance;
         var logger = loggers.CreateLogger("ActorQuorum.Node");
@@ -161,7 +164,7 @@ public sealed partial class VotingNode : IAsyncDisposable
         logger.LogInformation(
             "{Node} is listening on {Address} and looking for other nodes at {Broadcast}",
             self.Name, PeerContact.GetAddress(self).Address, VotingStartup.GetBroadcastEndPoint(options));
-        return new(environment, actors, discovery, epochs, ending, roles, logger);
+        return new(environment, actors, discovery, epochs, ending, roles, loggers);
     }
 
     /// <summary>Shuts the node down when it leaves the election, the user stops it, or an actor fails.</summary>
@@ -170,7 +173,7 @@ public sealed partial class VotingNode : IAsyncDisposable
         await Task.WhenAny(_ending.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
         var stop = _ending.Task.IsCompletedSuccessfully ? await _ending.Task.ConfigureAwait(false) : null;
         if (_environment.Lifetime.Failure is { } cause)
-            _logger.LogCritical(cause, "{Node} is stopping: {Cause}", Status.Name, cause.Message);
+            _log.CreateLogger("ActorQuorum.Node").LogCritical(cause, "{Node} is stopping: {Cause}", Status.Name, cause.Message);
         _actors.StopClock();
         _actors.View.Close();
 
@@ -188,6 +191,7 @@ public sealed partial class VotingNode : IAsyncDisposable
             _epochs.Dispose();
             Complete(stop, _environment.Lifetime.Failure);
             await scripts.ConfigureAwait(false);
+            await _log.DisposeAsync().ConfigureAwait(false);
         }
     }
 

@@ -62,6 +62,9 @@ public sealed partial record VotingNodeOptions
     /// </summary>
     public bool HasInsecurePeers { get; init; }
 
+    /// <summary>Whether messages on an open connection skip Akka.Remote's endpoint actors (<c>peers.lanes</c>).</summary>
+    public bool HasPeerLanes { get; init; } = true;
+
     /// <summary>Additional Akka.NET settings, such as TLS (the <c>akka</c> section), or null.</summary>
     public Config? Akka { get; init; }
 
@@ -89,6 +92,7 @@ public sealed partial record VotingNodeOptions
             Roles = options.Roles,
             Runtime = options.Runtime,
             HasInsecurePeers = options.HasInsecurePeers,
+            HasPeerLanes = options.HasPeerLanes,
             Akka = options.Akka,
         };
     }

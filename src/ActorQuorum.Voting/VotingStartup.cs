@@ -34,16 +34,18 @@ internal static class VotingStartup
 
     /// <summary>Creates the actor system, which takes ownership of the listening socket. Akka blocks while it starts.</summary>
     public static ActorSystem CreateSystem(VotingNodeOptions options, VotingMember self, Socket listener, ILoggerFactory loggers) =>
-        NodeSystem.Create(new()
-        {
-            Address = new(self.Host, self.Port),
-            ListeningSocket = listener,
-            IsInsecure = options.HasInsecurePeers,
-            Runtime = options.Runtime,
-            Limits = new() { FrameSizeBytes = VotingPeers.FrameSizeBytes },
-            Akka = options.Akka,
-            Loggers = loggers,
-        });
+        NodeSystem.Create(DescribeSystem(options, new(self.Host, self.Port), loggers) with { ListeningSocket = listener });
+
+    public static NodeSystemOptions DescribeSystem(VotingNodeOptions options, HostAndPort address, ILoggerFactory loggers) => new()
+    {
+        Address = address,
+        IsInsecure = options.HasInsecurePeers,
+        HasLanes = options.HasPeerLanes,
+        Runtime = options.Runtime,
+        Limits = new() { FrameSizeBytes = VotingPeers.FrameSizeBytes },
+        Akka = options.Akka,
+        Loggers = loggers,
+    };
 
     /// <summary>Listens on the configured port, or on the next free one.</summary>
     /// <exception cref="IOException">No port is free, or this machine does not have the address.</exception>

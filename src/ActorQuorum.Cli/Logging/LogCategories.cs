@@ -7,13 +7,15 @@ namespace ActorQuorum.Cli.Logging;
 /// <summary>Maps each setting in <c>logging.levels</c> to the logger categories that it controls.</summary>
 internal static class LogCategories
 {
+    public const string Election = "ActorQuorum.Election";
+
     /// <summary>Returns the sources whose level is overridden. Source names match by prefix.</summary>
     public static IEnumerable<(string Source, LogEventLevel Level)> GetOverrides(CategoryLevels levels)
     {
         (string Source, LogLevel? Level)[] categories =
         [
             ("ActorQuorum.Node", levels.Node),
-            ("ActorQuorum.Election", levels.Election),
+            (Election, levels.Election),
             ("ActorQuorum.Storage", levels.Storage),
             ("ActorQuorum.Transport", levels.Transport),
             ("ActorQuorum.Roles", levels.Roles),

@@ -5,6 +5,7 @@ using Serilog;
 using Serilog.Configuration;
 using Serilog.Core;
 using Serilog.Events;
+using Serilog.Filters;
 using Serilog.Formatting;
 using Serilog.Formatting.Json;
 using Serilog.Sinks.File;
@@ -23,11 +24,13 @@ internal static class LogSetup
     /// <remarks><paramref name="name"/> supplies the node name for events that do not have their own.</remarks>
     public static Logger Create(LoggingOptions logging, Func<string> name, bool debug)
     {
+        var general = debug ? LogEventLevel.Debug : LogCategories.Level(logging.Level);
         var log = new LoggerConfiguration()
-            .MinimumLevel.Is(debug ? LogEventLevel.Debug : LogCategories.Level(logging.Level))
+            .MinimumLevel.Is(general)
             .Enrich.With(new NameEnricher(name));
         foreach (var (source, level) in LogCategories.GetOverrides(logging.Levels))
             log.MinimumLevel.Override(source, level);
+        FilterRoleChanges(log, logging.Levels, general);
 
         WriteTo(log, s_consoleFlushTimeout, to => to.Console(CreateFormatter(logging.ConsoleFormat, Palette.IsEnabled)));
         if (logging.File is { } file)
@@ -39,6 +42,17 @@ internal static class LogSetup
         }
 
         return log.CreateLogger();
+    }
+
+    /// <summary>Role changes share the election's category, which users filter by. So their own level needs a filter.</summary>
+    private static void FilterRoleChanges(LoggerConfiguration log, CategoryLevels levels, LogEventLevel general)
+    {
+        if (levels.Roles is null) return;
+        var roles = LogCategories.Level(levels.Roles.Value);
+        var election = levels.Election is null ? general : LogCategories.Level(levels.Election.Value);
+        if (election > LogEventLevel.Information) log.MinimumLevel.Override(LogCategories.Election, LogEventLevel.Information);
+        var isFromElection = Matching.FromSource(LogCategories.Election);
+        log.Filter.ByExcluding(line => isFromElection(line) && line.Level < (RoleChange.Matches(line) ? roles : election));
     }
 
     private static void WriteTo(LoggerConfiguration log, TimeSpan flushTimeout, Action<LoggerSinkConfiguration> sink) =>

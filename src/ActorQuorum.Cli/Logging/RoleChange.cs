@@ -6,8 +6,9 @@ namespace ActorQuorum.Cli.Logging;
 internal static class RoleChange
 {
     public static bool Matches(LogEvent logEvent) =>
-        (HasProperty(logEvent, "Term") && (HasProperty(logEvent, "To") || HasProperty(logEvent, "Leader")))
-        || (HasProperty(logEvent, "Epoch") && (HasProperty(logEvent, "To") || HasProperty(logEvent, "Master")));
+        logEvent.Level == LogEventLevel.Information
+        && ((HasProperty(logEvent, "Term") && (HasProperty(logEvent, "To") || HasProperty(logEvent, "Leader")))
+            || (HasProperty(logEvent, "Epoch") && (HasProperty(logEvent, "To") || HasProperty(logEvent, "Master"))));
 
     private static bool HasProperty(LogEvent logEvent, string property) => logEvent.Properties.ContainsKey(property);
 }

@@ -40,9 +40,7 @@ internal sealed class VotingProcess
         }
         catch (ArgumentException e)
         {
-            // Remove the name of the parameter, which means nothing to users.
-            throw new CommandFailedException(
-                ExitCode.Usage, e.Message.Replace($" (Parameter '{e.ParamName}')", "", StringComparison.Ordinal), e);
+            throw new CommandFailedException(ExitCode.Usage, GetMessage(e), e);
         }
         catch (UnusableScriptException e)
         {
@@ -55,6 +53,10 @@ internal sealed class VotingProcess
 
         return await new VotingProcess(node, loggers.CreateLogger<VotingProcess>()).ServeAsync(stop, service);
     }
+
+    /// <summary>Removes the name of the parameter, which means nothing to users.</summary>
+    public static string GetMessage(ArgumentException error) =>
+        error.Message.Replace($" (Parameter '{error.ParamName}')", "", StringComparison.Ordinal);
 
     private async Task<int> ServeAsync(StopRequests stop, ServiceManager service)
     {

@@ -1,7 +1,7 @@
+using ActorQuorum.Hosting;
 using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
-using AkkaLevel = Akka.Event.LogLevel;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace ActorQuorum.TestKit.Events;
@@ -15,29 +15,20 @@ internal sealed class ClusterLog(ILogger logger)
 
     public void Publish(LogEvent line) => System?.EventStream.Publish(line);
 
-    private bool Publishes(LogLevel level) =>
-        System is { } system && (level > LogLevel.Debug || system.EventStream.LogLevel == AkkaLevel.DebugLevel);
-
     private sealed class SourceLogger(ClusterLog log, ILogger logger, string source) : ILogger
     {
+        private ILogger? Publisher => log.System is { } system ? new AkkaLoggerFactory(system).CreateLogger(source) : null;
+
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => logger.BeginScope(state);
 
-        public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(logLevel) || log.Publishes(logLevel);
+        public bool IsEnabled(LogLevel logLevel) => logger.IsEnabled(logLevel) || Publisher?.IsEnabled(logLevel) == true;
 
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
             logger.Log(logLevel, eventId, state, exception, formatter);
-            if (!log.Publishes(logLevel)) return;
-            var text = formatter(state, exception);
-            log.Publish(logLevel switch
-            {
-                LogLevel.Trace or LogLevel.Debug => new Debug(exception, source, typeof(QuorumNode), text),
-                LogLevel.Information => new Info(exception, source, typeof(QuorumNode), text),
-                LogLevel.Warning => new Warning(exception, source, typeof(QuorumNode), text),
-                _ => new Error(exception, source, typeof(QuorumNode), text),
-            });
+            Publisher?.Log(logLevel, eventId, state, exception, formatter);
         }
     }
 }

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Sources;
+using Akka.Actor;
 using Akka.Configuration;
 using ConfigurationException = ActorQuorum.Configuration.ConfigurationException;
 
@@ -26,8 +28,8 @@ internal static class AkkaSettings
         "akka.actor.serializers.primitive", "akka.actor.serializers.akka-system-msg",
     ];
 
-    private static readonly string[] Dispatchers =
-        [.. new[] { "node", "election", "storage", "snapshots", "clock", "remote" }.Select(GetDispatcher)];
+    private static readonly string[] Actors = ["node", "election", "storage", "snapshots", "clock", "remote"];
+    private static readonly string[] Dispatchers = [.. Actors.Select(GetDispatcher)];
 
     /// <summary>Returns the path of an actor's dispatcher in <c>NodeSystem.conf</c>.</summary>
     public static string GetDispatcher(string actor) => $"akka.actorquorum.{actor}";
@@ -41,11 +43,18 @@ internal static class AkkaSettings
         AppendSocket(text, options);
         AppendRuntime(text, options);
         var nodeSettings = ConfigurationFactory.ParseString(text.ToString()).WithFallback(AkkaDefaults.Settings);
-        var settings = (options.Akka ?? Config.Empty).WithFallback(nodeSettings);
+
+        // Akka's own lines go to the node's log, which passes them on to the loggers that the user has named.
+        var settings = NamedLoggers.Replace(options.Akka ?? Config.Empty, typeof(AkkaLog)).WithFallback(nodeSettings);
 
         // Akka starts the stdout logger first and gives it a separate log level. Keep the two levels equal.
         return ConfigurationFactory.ParseString($"akka.stdout-loglevel = {settings.GetString("akka.loglevel")}").WithFallback(settings);
     }
+
+    /// <summary>Finds a class that a setting names. Akka's own classes need no assembly name.</summary>
+    public static Type? FindClass(string name) => name.Contains(',', StringComparison.Ordinal)
+        ? Type.GetType(name)
+        : Type.GetType($"{name}, Akka") ?? Type.GetType($"{name}, Akka.Remote");
 
     /// <summary>The error has no file or line, because Akka's settings do not record their origin.</summary>
     public static ConfigurationException CreateError(string problem, Exception? cause = null) =>
@@ -71,10 +80,44 @@ internal static class AkkaSettings
         var neededBytes = (long)limits.FrameSizeBytes + EnvelopeBytes;
         foreach (var transport in settings.GetStringList("akka.remote.enabled-transports", []))
         {
+            CheckTransportClasses(settings, transport);
+
             // Akka drops larger messages. A transport without this setting has no limit.
             var path = $"{transport}.maximum-frame-size";
             if (!settings.HasPath(path) || settings.GetByteSize(path) >= neededBytes) continue;
             throw CreateError($"{path} must be at least {neededBytes} bytes: limits.frame-size and {EnvelopeBytes} for the envelope.");
+        }
+    }
+
+    /// <summary>Loads the dispatchers and mailboxes of the node's actors. Akka would do so only when each actor starts.</summary>
+    public static void CheckDispatchers(ActorSystem system)
+    {
+        var provider = ((ExtendedActorSystem)system).Provider;
+        foreach (var actor in Actors)
+        {
+            var deploy = provider.Deployer.Lookup(provider.Guardian.Path / actor) ?? Deploy.Local;
+            var path = string.IsNullOrEmpty(deploy.Dispatcher) ? GetDispatcher(actor) : deploy.Dispatcher;
+            var props = Props.Empty.WithDispatcher(path).WithMailbox(deploy.Mailbox);
+            try
+            {
+                system.Mailboxes.GetMailboxType(props, system.Dispatchers.Lookup(path).Configurator.Config);
+            }
+            catch (Exception cause)
+            {
+                throw CreateError($"{path} or its mailbox is invalid: {cause.GetBaseException().Message.TrimEnd('.')}.", cause);
+            }
+        }
+    }
+
+    /// <summary>Akka.Remote's start can hang if one of these classes is missing.</summary>
+    private static void CheckTransportClasses(Config settings, string transport)
+    {
+        var adapters = settings.GetStringList($"{transport}.applied-adapters", []).Select(name => $"akka.remote.adapters.{name}");
+        foreach (var path in adapters.Append($"{transport}.transport-class"))
+        {
+            var name = settings.GetString(path, null) ?? AkkaKeys.Reference.GetString(path, null)
+                ?? throw CreateError($"{path} is missing: set it, or correct enabled-transports or applied-adapters.");
+            if (FindClass(name) is null) throw CreateError($"{path} names \"{name}\", but this program has no such class: correct it.");
         }
     }
 

@@ -3,6 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Lanes;
 using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -17,6 +18,8 @@ internal static class NodeSystem
     /// <summary>The name of every node's actor system. It is part of the members' addresses.</summary>
     public const string Name = "actorquorum";
 
+    private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>Like <see cref="Create"/>, but first waits until the name on which the system listens resolves.</summary>
     public static async Task<ActorSystem> CreateAsync(NodeSystemOptions options, CancellationToken cancellationToken)
     {
@@ -29,28 +32,37 @@ internal static class NodeSystem
     /// <summary>Creates the system and listens for peers.</summary>
     /// <exception cref="IOException">The system cannot listen. The inner exception is the <see cref="SocketException"/>.</exception>
     /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>
-    public static ActorSystem Create(NodeSystemOptions options)
-    {
-        var settings = AkkaSettings.Create(options);
-        AkkaSettings.Check(settings, options.Limits);
+    public static ActorSystem Create(NodeSystemOptions options) => Start(options, isTrial: false);
 
-        var log = options.Loggers;
-        var loops = new EventLoops(cause => Log(log, cause));
-        var queueBytes = settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue;
-        var load = new InboundLoad(options.Limits.PeerQueue, Math.Min(queueBytes, HeapAccount.Process.ReceiveQueueBytes));
-        var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
-        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
-        if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
-        if (options.Frames is { } frames) setup = setup.And(frames);
+    /// <summary>Starts and stops the loggers and the system without opening a port. Throws what a real start would throw.</summary>
+    public static async Task CheckAsync(NodeSystemOptions options)
+    {
+        var log = await NodeLog.StartAsync(options.Akka, options.Loggers).ConfigureAwait(false);
+        await log.DisposeAsync().ConfigureAwait(false);
+        var system = await Task.Run(() => Start(options, isTrial: true)).ConfigureAwait(false);
+        await system.Terminate().ConfigureAwait(false);
+    }
+
+    public static void LogUnhandled(ILoggerFactory loggers, Exception cause) =>
+        loggers.CreateLogger(typeof(EventLoop).FullName!).LogError(cause, "Unhandled exception in an actor's mailbox");
+
+    private static ActorSystem Start(NodeSystemOptions options, bool isTrial)
+    {
+        ActorSystem? system = null;
         try
         {
-            var system = ActorSystem.Create(Name, setup);
-            ((AkkaLog)system.Settings.StdoutLogger).Attach(log);
+            var settings = AkkaSettings.Create(options);
+            AkkaSettings.Check(settings, options.Limits);
+            system = ActorSystem.Create(Name, CreateSetup(options, isTrial ? TrialTransport.WrapAll(settings) : settings));
+            ((AkkaLog)system.Settings.StdoutLogger).Attach(options.Loggers);
+            AkkaSettings.CheckDispatchers(system);
             return system;
         }
         catch (Exception cause)
         {
+            system?.Terminate().Wait(s_stopTimeout);
             options.ListeningSocket?.Dispose();
+            if (cause is Configuration.ConfigurationException) throw;
             if (Find<InsecurePeersException>(cause) is { } insecure) throw insecure;
             if (Find<IOException>(cause) is { InnerException: SocketException socket } bindError)
                 throw new IOException(bindError.Message, socket);
@@ -59,8 +71,17 @@ internal static class NodeSystem
         }
     }
 
-    private static void Log(ILoggerFactory loggers, Exception cause) =>
-        loggers.CreateLogger(typeof(EventLoop).FullName!).LogError(cause, "Unhandled exception in an actor's mailbox");
+    private static ActorSystemSetup CreateSetup(NodeSystemOptions options, Config settings)
+    {
+        var loops = new EventLoops(cause => LogUnhandled(options.Loggers, cause));
+        var queueBytes = settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue;
+        var load = new InboundLoad(options.Limits.PeerQueue, Math.Min(queueBytes, HeapAccount.Process.ReceiveQueueBytes));
+        var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
+        if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
+        if (options.Frames is { } frames) setup = setup.And(frames);
+        return options.HasLanes ? setup : setup.And(new NoLanesSetup());
+    }
 
     private static T? Find<T>(Exception? cause)
         where T : Exception => cause switch
@@ -87,6 +108,8 @@ internal sealed record NodeSystemOptions
 
     /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
     public bool IsInsecure { get; init; }
+
+    public bool HasLanes { get; init; } = true;
 
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 

@@ -24,6 +24,7 @@ internal sealed record CategoryLevels
     /// <summary>Connections between members.</summary>
     public LogLevel? Transport { get; init; }
 
+    /// <summary>Role changes and role scripts. If null, role changes follow <see cref="Election"/>.</summary>
     public LogLevel? Roles { get; init; }
 
     public LogLevel? Server { get; init; }

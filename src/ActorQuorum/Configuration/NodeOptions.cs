@@ -39,6 +39,9 @@ public sealed record NodeOptions
     /// </summary>
     public bool HasInsecurePeers { get; init; }
 
+    /// <summary>Whether messages on an open connection skip Akka.Remote's endpoint actors (<c>peers.lanes</c>).</summary>
+    public bool HasPeerLanes { get; init; } = true;
+
     /// <summary>
     /// The host:port on which the node listens for other members (<c>peers.listen</c>). If it is null, the node listens on its peer
     /// address, which is always the one that the others dial.

@@ -5,6 +5,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.GenericHost;
+using ActorQuorum.Hosting;
 using ActorQuorum.Joining;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
@@ -23,6 +24,7 @@ namespace ActorQuorum;
 public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDisposable, IDisposable
 {
     private readonly LastingServices _services;
+    private readonly NodeLog _log;
     private readonly NodeOptions _options;
     private readonly Admission _admission;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -34,8 +36,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     private Task? _stopping;
     private volatile RaftInstance _instance = null!;
 
-    private QuorumNode(LastingServices services)
+    private QuorumNode(LastingServices services, NodeLog log)
     {
+        _log = log;
         _services = services with { Origin = this };
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
@@ -83,6 +86,21 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, OpeningProgress opening, CancellationToken cancellationToken)
     {
         ThrowIfConstantElection(options);
+        var log = await NodeLog.StartAsync(options.Akka, loggers).ConfigureAwait(false);
+        try
+        {
+            return await OpenWithLogAsync(options, builder, log, opening, cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            await log.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private static async Task<QuorumNode> OpenWithLogAsync(
+        NodeOptions options, QuorumBuilder builder, NodeLog loggers, OpeningProgress opening, CancellationToken cancellationToken)
+    {
         if (options.JoinAddresses.Count > 0)
             options = await JoinRequest.PrepareAsync(options, tls: null, refusesFounder: false, cancellationToken).ConfigureAwait(false);
         if (NearbyDirectories.Check(new LocalFileSystem(), options) is { } nearby)
@@ -92,7 +110,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         var services = new LastingServices(options, loggers, builder, roles) { Opening = opening };
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
         if (builder.Machine is var (time, files, _)) services = services with { Time = time, Files = files };
-        var node = new QuorumNode(services);
+        var node = new QuorumNode(services, loggers);
         try
         {
             await node.StartInstanceAsync(cancellationToken).ConfigureAwait(false);
@@ -191,6 +209,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         if (instance.Completion.Exception?.InnerException is { } cause) _completion.TrySetException(cause);
         else _completion.TrySetResult();
         await scripts.ConfigureAwait(false);
+        await _log.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task StartInstanceAsync(CancellationToken cancellationToken)

@@ -40,7 +40,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
     /// <summary>Decodes and checks a message.</summary>
     /// <param name="kind">The manifest.</param>
     /// <param name="bytes">The header and the message.</param>
-    /// <param name="isBorrowed">Whether the bytes may change after this call.</param>
+    /// <param name="isBorrowed">Whether the bytes come from a lane, and so may change after this call.</param>
     /// <returns>The message for the receiving actor, or <see cref="RefusedMessage"/> if a check failed.</returns>
     public object Receive(string kind, ReadOnlyMemory<byte> bytes, bool isBorrowed = false)
     {
@@ -53,7 +53,9 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
                 header = DecodeHeader(bytes, out var body);
                 if (peers.Accept(header))
                 {
-                    peers.GetTraffic(header.From)?.RecordReceived(bytes.Length);
+                    var traffic = peers.GetTraffic(header.From);
+                    traffic?.RecordReceived(bytes.Length);
+                    traffic?.RecordPath(isOnLane: isBorrowed);
                     if (isBorrowed && MessageEncoding.KeepsBody(kind)) body = body.ToArray();
                     var message = MessageEncoding.Decode(kind, header, body);
                     return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);

@@ -178,6 +178,11 @@ case $page in
     nodes n1 n3
     when_ready aq get greeting
     expect hello ;;
+  docs/operate/logs.md)
+    cp hocon-1 logged.conf
+    start 'aq run' n1 '→ Leader'
+    stop n1
+    run csharp-1 '→ "?Leader' ;;
   docs/operate/monitor.md)
     one_node
     start curl overview '"n1"' ;;

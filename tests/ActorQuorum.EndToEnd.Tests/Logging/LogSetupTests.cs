@@ -99,6 +99,24 @@ public sealed class LogSetupTests : IDisposable
         File.GetUnixFileMode(path).ShouldBe(Private | UnixFileMode.GroupRead);
     }
 
+    [Theory]
+    [InlineData("levels.roles = warning", false, true)]
+    [InlineData("levels.election = warning", false, false)]
+    [InlineData("level = warning, levels.roles = info", true, false)]
+    [InlineData("levels { election = none, roles = debug }", true, false)]
+    public void Role_changes_have_the_level_of_roles_or_else_of_the_election(string settings, bool hasChange, bool hasOther)
+    {
+        var lines = Write($"logging {{ {settings} }}", loggers =>
+        {
+            var election = loggers.CreateLogger("ActorQuorum.Election");
+            election.LogInformation("{From} → {To} term {Term}", "Candidate", "Leader", 7);
+            election.LogInformation("other");
+        });
+
+        lines.Any(line => line.EndsWith("term 7", StringComparison.Ordinal)).ShouldBe(hasChange);
+        lines.Any(line => line.EndsWith("other", StringComparison.Ordinal)).ShouldBe(hasOther);
+    }
+
     private static void LogEverywhere(ILoggerFactory loggers)
     {
         string[] sources =

@@ -19,6 +19,7 @@ public sealed partial class NodeOptionsReaderTests : IDisposable
         var options = Load("""
             node { name = n2, data-dir = /var/lib/q }
             peers.insecure = true
+            peers.lanes = false
             election { heartbeat = 10ms, timeout = 1s }
             storage { kind = memory, segment-size = 1MiB, reserve = 0 }
             snapshot {
@@ -56,6 +57,7 @@ public sealed partial class NodeOptionsReaderTests : IDisposable
             Members = options.Members,
             Storage = StorageKind.Memory,
             HasInsecurePeers = true,
+            HasPeerLanes = false,
             Election = new() { Heartbeat = TimeSpan.FromMilliseconds(10), Timeout = TimeSpan.FromSeconds(1) },
             Log = new() { SegmentSizeBytes = 1 << 20, ReserveBytes = 0 },
             Snapshot = new()

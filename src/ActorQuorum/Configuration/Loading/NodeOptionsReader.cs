@@ -90,6 +90,7 @@ public static class NodeOptionsReader
                 ? join
                 : throw cluster.Error("join", "needs election.protocol = raft. In the constant election, nodes discover each other."),
             HasInsecurePeers = root.Section("peers").Flag("insecure"),
+            HasPeerLanes = root.Section("peers").Flag("lanes"),
             PeerListenAddress = peers.ReadListen(root.Section("peers"), "listen"),
             PeerDialAddresses = peers.ReadByName(root.Section("peers"), "dial"),
             Election = election,

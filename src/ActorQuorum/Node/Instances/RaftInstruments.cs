@@ -183,6 +183,14 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.peer.received", "By", "Size of the messages from a member, without Akka.Remote's envelope and TLS. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.ReceivedBytes));
         Counters(
+            "actorquorum.peer.endpoint.messages", "{message}",
+            "Messages to and from a member that passed through Akka.Remote's endpoint actors. Tags: peer.",
+            () => MeasureTraffic(tally, traffic => traffic.EndpointMessages));
+        Counters(
+            "actorquorum.peer.lane.messages", "{message}",
+            "Messages to and from a member that skipped Akka.Remote's endpoint actors. Tags: peer.",
+            () => MeasureTraffic(tally, traffic => traffic.LaneMessages));
+        Counters(
             "actorquorum.peer.send.failures", "{message}", "Messages to a member that found no connection, or were too large. Tags: peer.",
             () => MeasureTraffic(tally, traffic => traffic.SendFailures));
         tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "From a leader's heartbeat to the answer. Tags: peer.");

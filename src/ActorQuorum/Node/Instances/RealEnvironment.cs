@@ -49,6 +49,23 @@ internal sealed class RealEnvironment : IAsyncDisposable
 
     public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
 
+    public static NodeSystemOptions DescribeSystem(NodeOptions options, ClusterIdentity identity, ILoggerFactory loggers)
+    {
+        var self = identity.Self;
+        var listen = options.PeerListenAddress ?? (HostAndPort.IsWildcard(self.PeerAddress) ? self.PeerAddress : null);
+        return new()
+        {
+            Address = HostAndPort.Parse(new AdvertisedAddresses(self, identity.Members).Of(self).PeerAddress),
+            Listen = listen is null ? null : HostAndPort.Parse(listen),
+            IsInsecure = options.HasInsecurePeers,
+            HasLanes = options.HasPeerLanes,
+            Runtime = options.Runtime,
+            Limits = options.Limits,
+            Akka = options.Akka,
+            Loggers = loggers,
+        };
+    }
+
     /// <summary>Creates the actor system of a Raft node, and listens for peers.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<RealEnvironment> StartAsync(
@@ -57,23 +74,17 @@ internal sealed class RealEnvironment : IAsyncDisposable
     {
         var options = services.Options;
         var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
-        var address = HostAndPort.Parse(addresses.Of(identity.Self).PeerAddress);
-        var listen = options.PeerListenAddress ?? (HostAndPort.IsWildcard(identity.Self.PeerAddress) ? identity.Self.PeerAddress : null);
+        var described = DescribeSystem(options, identity, services.Loggers);
+        var address = described.Address;
         var members = identity.Members.Select(member => stored.Find(member.Id) is { } known ? addresses.Of(known) : addresses.Of(member));
         var frames = services.Builder.CreateFrameTransport is { } create
             ? new FrameNetwork(create, options, services.Loggers, services.Time, identity, storage.ClusterId)
             : null;
-        var system = await NodeSystem.CreateAsync(new()
+        var system = await NodeSystem.CreateAsync(described with
         {
-            Address = address,
-            Listen = listen is null ? null : HostAndPort.Parse(listen),
-            IsInsecure = options.HasInsecurePeers,
-            Runtime = options.Runtime,
             HasStorageThread = services.Builder.Processors.Count > 0,
-            Limits = options.Limits,
             Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
             Frames = frames,
-            Loggers = services.Loggers,
         }, cancellationToken).ConfigureAwait(false);
         return new(system, new()
         {

@@ -40,7 +40,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
     public static byte[] Serialize(PeerEnvelope envelope)
     {
         var message = MessageEncoding.Measure(envelope.Header, envelope.Message);
-        envelope.Lane?.Count(message);
+        envelope.Lane?.Count(message, isOnLane: false);
 
         // Without the message, so that a thread does not keep it in memory.
         s_serialized = envelope with { Message = Greeting.Instance };
@@ -62,7 +62,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
             var sized = MessageEncoding.Measure(header, message);
             if (connection.TryWrite(new(receiver.Recipient, sized)))
             {
-                Count(sized);
+                Count(sized, isOnLane: true);
                 return;
             }
         }
@@ -74,7 +74,11 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
         }
     }
 
-    private void Count(in SizedMessage message) => traffic.RecordSent(message.SizeBytes);
+    private void Count(in SizedMessage message, bool isOnLane)
+    {
+        traffic.RecordSent(message.SizeBytes);
+        traffic.RecordPath(isOnLane);
+    }
 
     private void Open(ILaneConnection connection, long writtenNumber)
     {

@@ -1,7 +1,11 @@
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 
 namespace ActorQuorum.Remoting.Lanes;
+
+/// <summary>Turns off the lanes of an actor system (<c>peers.lanes</c>).</summary>
+internal sealed class NoLanesSetup : Setup;
 
 /// <summary>
 /// Lets peer messages skip the five actors of Akka.Remote that only pass them on. Akka.Remote still opens, watches and closes each
@@ -25,7 +29,8 @@ internal sealed class PeerLanes : IExtension
     {
         var lanes = Get(system);
         var settings = system.Settings.Config.GetConfig("akka.remote");
-        lanes.AreEnabled = IsOnlyTransport(system.Settings.Config, transport)
+        lanes.AreEnabled = !system.Settings.Setup.Get<NoLanesSetup>().HasValue
+            && IsOnlyTransport(system.Settings.Config, transport)
             && s_logSettings.All(name => settings.GetString(name, "off") is "off" or "false" or "no");
         return lanes;
     }

@@ -6,6 +6,8 @@ internal sealed class PeerTraffic
     private long _sentBytes;
     private long _receivedBytes;
     private long _sendFailures;
+    private long _laneMessages;
+    private long _endpointMessages;
 
     public long SentBytes => Interlocked.Read(ref _sentBytes);
 
@@ -13,6 +15,12 @@ internal sealed class PeerTraffic
 
     /// <summary>The number of messages that found no connection to the member, or were too large.</summary>
     public long SendFailures => Interlocked.Read(ref _sendFailures);
+
+    public long LaneMessages => Interlocked.Read(ref _laneMessages);
+
+    public long EndpointMessages => Interlocked.Read(ref _endpointMessages);
+
+    public void RecordPath(bool isOnLane) => Interlocked.Increment(ref isOnLane ? ref _laneMessages : ref _endpointMessages);
 
     public void RecordSent(int sizeBytes) => Interlocked.Add(ref _sentBytes, sizeBytes);
 

@@ -67,12 +67,39 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         var listening = socketSetup.HasValue
             ? socketSetup.Value.Socket
             : await PeerSockets.ListenAsync(Options.Listen, _stopping.Token).ConfigureAwait(false);
-        CheckExposure(listening);
+        try
+        {
+            CheckExposure((IPEndPoint)listening.LocalEndPoint!);
+        }
+        catch (InsecurePeersException)
+        {
+            listening.Dispose();
+            throw;
+        }
+
         var port = Options.Port != 0 ? Options.Port : ((IPEndPoint)listening.LocalEndPoint!).Port;
         _local = CreateAddress(Options.Host, port);
         var listener = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
         _ = AcceptAsync(listening, listener.Task);
         return (_local, listener);
+    }
+
+    /// <summary>Validates the address as <see cref="Listen"/> does, without a socket. It may belong to another machine.</summary>
+    public async Task CheckListenAsync()
+    {
+        EndPoint address = new DnsEndPoint(Options.Listen.Host, Options.Listen.Port);
+        if (_identity is not null || Options.IsInsecure) return;
+        try
+        {
+            var own = await OwnAddress.ResolveAsync(Options.Listen.Host, _stopping.Token).ConfigureAwait(false);
+            address = new IPEndPoint(own, Options.Listen.Port);
+        }
+        catch (SocketException)
+        {
+            // The name of another machine is not loopback.
+        }
+
+        CheckExposure(address);
     }
 
     public override Task<AssociationHandle> Associate(Address remoteAddress) =>
@@ -127,13 +154,12 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     /// Refuses to listen on a non-loopback address without TLS, because anyone could then impersonate a member. The <c>insecure</c>
     /// setting turns the error into a warning.
     /// </summary>
-    private void CheckExposure(Socket listening)
+    private void CheckExposure(EndPoint endPoint)
     {
-        var address = (IPEndPoint)listening.LocalEndPoint!;
-        if (_identity is not null || IPAddress.IsLoopback(address.Address)) return;
+        if (_identity is not null || (endPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address))) return;
+        var address = endPoint is DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{endPoint}";
         if (!Options.IsInsecure)
         {
-            listening.Dispose();
             throw new InsecurePeersException(
                 $"Peers need TLS at {address}, because anyone who can reach it could act as a member. "
                 + "Set akka.remote.socket.tls (docs/operate/security.md), "

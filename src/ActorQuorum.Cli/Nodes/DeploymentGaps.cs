@@ -1,0 +1,55 @@
+using System.Net;
+using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Loading;
+using ActorQuorum.Platform;
+using Akka.Configuration;
+
+namespace ActorQuorum.Cli.Nodes;
+
+/// <summary>
+/// Finds what a deployment can still supply: certificates, scripts, and TLS for peers. By default, these gaps are only warnings, because
+/// scripts check files that are meant for other machines.
+/// </summary>
+internal static class DeploymentGaps
+{
+    private static readonly string[] s_peerFiles = ["certificate.path", "certificate.key", "authority.path"];
+
+    /// <summary>Adds a warning for each gap, and returns settings that can be checked despite them.</summary>
+    public static NodeOptions Excuse(NodeOptions options, List<string> warnings)
+    {
+        var tls = options.Server.Tls;
+        if (LacksFile(warnings, "server.tls", [("certificate", tls?.Certificate), ("key", tls?.Key), ("authority", tls?.Authority)]))
+            options = options with { Server = options.Server with { Tls = null } };
+        if (LacksFile(warnings, "roles", [("on-leader", options.Roles.OnLeader), ("on-follower", options.Roles.OnFollower)]))
+            options = options with { Roles = options.Roles with { OnLeader = null, OnFollower = null } };
+
+        const string PeerTls = "akka.remote.socket.tls";
+        if (LacksFile(warnings, PeerTls, s_peerFiles.Select(key => (key, (string?)options.Akka.GetString($"{PeerTls}.{key}", null)))))
+        {
+            var withoutTls = ConfigurationFactory.ParseString($"{AkkaSection.TlsKey} = off").WithFallback(options.Akka);
+            options = options with { Akka = withoutTls, HasInsecurePeers = options.HasInsecurePeers || AkkaSection.HasTls(options.Akka) };
+        }
+
+        if (FindOpenPeerAddress(options) is not { } address) return options;
+        warnings.Add($"peers need TLS at {address}, unless it is loopback: set {AkkaSection.TlsKey}, or peers.insecure.");
+        return options with { HasInsecurePeers = true };
+    }
+
+    /// <summary>Names are not resolved, because the configuration may be meant for another machine.</summary>
+    private static string? FindOpenPeerAddress(NodeOptions options)
+    {
+        var address = options.Election.Protocol == ElectionProtocol.Constant
+            ? options.Discovery.Listen
+            : options.PeerListenAddress ?? options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
+        if (address is null || options.HasInsecurePeers || AkkaSection.HasTls(options.Akka)) return null;
+        var host = HostAndPort.Parse(address).Host;
+        return host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)) ? null : address;
+    }
+
+    private static bool LacksFile(List<string> warnings, string section, IEnumerable<(string Key, string? Path)> files)
+    {
+        var missing = files.Where(file => !string.IsNullOrEmpty(file.Path) && !File.Exists(file.Path)).ToList();
+        warnings.AddRange(missing.Select(file => $"{section}.{file.Key}: {Path.GetFullPath(file.Path!)} does not exist on this machine."));
+        return missing.Count > 0;
+    }
+}

@@ -1,0 +1,78 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Hosting;
+using ActorQuorum.Node.Instances;
+using ActorQuorum.Platform;
+using ActorQuorum.RoleScripting;
+using ActorQuorum.Server;
+using ActorQuorum.Voting;
+using Serilog.Extensions.Logging;
+
+namespace ActorQuorum.Cli.Nodes;
+
+/// <summary>Runs the steps of a node's start that need neither a port nor the data directory.</summary>
+internal static class StartCheck
+{
+    /// <summary>Returns the reasons why <c>aq run</c> would refuse these settings.</summary>
+    public static async Task<List<string>> FindProblemsAsync(NodeOptions options)
+    {
+        using var loggers = new SerilogLoggerFactory(Serilog.Core.Logger.None);
+        List<string> problems = [];
+        await TryAsync(Task.Run(() => RoleScripts.Check(options.Roles)), problems);
+        if (options.Election.Protocol == ElectionProtocol.Constant)
+        {
+            var voting = VotingNodeOptions.From(options);
+            await TryAsync(Task.Run(() => VotingStartup.Check(voting)), problems);
+            var system = VotingStartup.DescribeSystem(voting, new(voting.ListenAddress, voting.Port), loggers);
+            await TryAsync(NodeSystem.CheckAsync(system), problems);
+        }
+        else
+        {
+            var system = RealEnvironment.DescribeSystem(options, ClusterIdentity.Create(options), loggers);
+            await TryAsync(NodeSystem.CheckAsync(system), problems);
+            await TryAsync(Task.Run(() => EtcdServer.CheckCertificates(options)), problems);
+            problems.AddRange(FindSharedPorts(options, system.Listen ?? system.Address));
+        }
+
+        return problems;
+    }
+
+    private static async Task TryAsync(Task step, List<string> problems)
+    {
+        try
+        {
+            await step;
+        }
+        catch (UnusableScriptException e)
+        {
+            problems.Add($"roles.{e.Message}");
+        }
+        catch (ArgumentException e)
+        {
+            problems.Add(VotingProcess.GetMessage(e));
+        }
+        catch (Exception e) when (e is ConfigurationException or IOException or UnauthorizedAccessException)
+        {
+            problems.Add(e.Message);
+        }
+    }
+
+    /// <summary>In a real start, the operating system refuses the second listener.</summary>
+    private static IEnumerable<string> FindSharedPorts(NodeOptions options, HostAndPort peer)
+    {
+        var server = options.Server;
+        var clients = server.ListenAddresses.DefaultIfEmpty(options.Members.Single(member => member.Name == options.Name).ClientAddress);
+        string[] others = [.. clients.Distinct(), .. server.MonitoringAddresses.Distinct(), server.AdminAddress ?? ""];
+        List<HostAndPort> taken = [peer];
+        foreach (var address in others.Select(HostAndPort.TryParse).OfType<HostAndPort>())
+        {
+            if (taken.Exists(other => Overlap(address, other)))
+                yield return $"{address} is used twice: give peers, clients, monitoring and server.admin-address different ports.";
+            taken.Add(address);
+        }
+    }
+
+    /// <summary>Unlike Linux, other systems can let a wildcard share its port with a specific address.</summary>
+    private static bool Overlap(HostAndPort one, HostAndPort other) =>
+        one.Port != 0 && one.Port == other.Port && one.HasIPv6 == other.HasIPv6
+        && (one.Host == other.Host || (OperatingSystem.IsLinux() && (one.HasWildcard || other.HasWildcard)));
+}

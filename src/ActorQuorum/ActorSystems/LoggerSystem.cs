@@ -1,0 +1,77 @@
+using ActorQuorum.Configuration.Sources;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Hosting;
+
+/// <summary>
+/// Runs the loggers of <c>akka.loggers</c> in a local actor system. In the node's system they would miss the first and last lines,
+/// stop at each internal restart, and block the node's event loop while they write.
+/// </summary>
+internal sealed class LoggerSystem : IAsyncDisposable
+{
+    public const int MaxQueuedLines = 4096;
+
+    private const string FixedSettings = """
+        akka {
+          actor.provider = local
+          extensions = []
+          log-config-on-start = off
+          stdout-logger-class = "Akka.Event.StandardOutLogger"
+          stdout-loglevel = WARNING
+        }
+        """;
+
+    private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly ExtendedActorSystem _system;
+    private readonly ActorRefWithCell[] _actors;
+    private int _dropped;
+
+    /// <summary>Blocks until the loggers have started.</summary>
+    public LoggerSystem(Config section, Type[] loggers, Action<Exception> onError)
+    {
+        var settings = ConfigurationFactory.ParseString(FixedSettings)
+            .WithFallback(NamedLoggers.Replace(section, loggers))
+            .WithFallback("akka.loglevel = INFO")
+            .WithFallback(AkkaKeys.Reference);
+        var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings), new EventLoops(onError));
+        _system = (ExtendedActorSystem)ActorSystem.Create("actorquorum-log", setup);
+        _actors = [.. ((ActorRefWithCell)_system.SystemGuardian).Children.OfType<ActorRefWithCell>()];
+        Loggers = new AkkaLoggerFactory(_system);
+    }
+
+    public ILoggerFactory Loggers { get; }
+
+    /// <summary>Returns whether the loggers have room for another line. If not, the line counts as dropped.</summary>
+    public bool TryAdmit()
+    {
+        if (Array.Exists(_actors, actor => actor.Underlying.NumberOfMessages >= MaxQueuedLines))
+        {
+            Interlocked.Increment(ref _dropped);
+            return false;
+        }
+
+        ReportDropped();
+        return true;
+    }
+
+    /// <summary>Waits for the queued lines first, because Akka stops a logger without letting it write them.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        ReportDropped();
+        using var timeout = new CancellationTokenSource(s_stopTimeout);
+        Task written = Task.WhenAll(_actors.Select(actor => actor.Ask(new Identify(null), timeout.Token)));
+        await written.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _system.Terminate().WaitAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void ReportDropped()
+    {
+        var dropped = Interlocked.Exchange(ref _dropped, 0);
+        if (dropped == 0) return;
+        Loggers.CreateLogger("ActorQuorum.Node").LogWarning("{Dropped} log lines were dropped here, because a logger is too slow", dropped);
+    }
+}
