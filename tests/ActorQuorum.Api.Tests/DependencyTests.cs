@@ -7,12 +7,12 @@ namespace ActorQuorum.Api.Tests;
 public sealed class DependencyTests
 {
     public static TheoryData<string> Packages =>
-        ["ActorQuorum.Client", "ActorQuorum.Hosting", "ActorQuorum.AspNetCore", "ActorQuorum.DistributedLock"];
+        ["ActorQuorum.Client", "ActorQuorum.Hosting", "ActorQuorum.AspNetCore", "ActorQuorum.DistributedLock.Slim"];
 
     [Theory]
     [MemberData(nameof(Packages))]
     public void The_assembly_needs_neither_the_node_nor_Akka(string package) =>
-        AssertIndependent(package, name => name.Split('.')[0] is "System" or "Microsoft" or "netstandard"
+        AssertIndependent(package.Replace(".Slim", ""), name => name.Split('.')[0] is "System" or "Microsoft" or "netstandard"
             ? []
             : Assembly.Load(name).GetReferencedAssemblies().Select(reference => reference.Name!));
 

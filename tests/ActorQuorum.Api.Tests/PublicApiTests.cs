@@ -8,6 +8,8 @@ public sealed class PublicApiTests
 {
     private const string ListName = "PublicAPI.Shipped.txt";
     private const string NodeList = $"src/ActorQuorum/{ListName}";
+    private const string FormerLockList = $"src/ActorQuorum.DistributedLock/{ListName}";
+    private const string LockList = $"src/ActorQuorum.DistributedLock.Slim/{ListName}";
 
     private static readonly string s_source = Path.Combine(Repository.Root, "src");
 
@@ -85,8 +87,11 @@ public sealed class PublicApiTests
     private static string[] ReadListWithForwarded(string path) =>
         [.. ReadList(path), .. path == NodeList ? s_newHomes.SelectMany(home => ReadList($"src/{home}/{ListName}")) : []];
 
-    private static string[] ReadList(string path) =>
-        Path.Combine(Repository.Root, path) is var file && File.Exists(file) ? File.ReadAllLines(file) : [];
+    private static string[] ReadList(string path)
+    {
+        var file = Path.Combine(Repository.Root, path == FormerLockList ? LockList : path);
+        return File.Exists(file) ? File.ReadAllLines(file) : [];
+    }
 
     /// <summary>Returns the lines that any commit has added, by file.</summary>
     private static async Task<ILookup<string, string>> ReadCommittedLinesAsync()

@@ -64,8 +64,8 @@ public sealed class PackageTests : IDisposable
         await DotnetAsync(
             "pack", In(Repository.Root, "ActorQuorum.sln"), "-o", feed, $"-p:PackageVersion={_version}",
             "--no-build", "-c", new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name);
-        Directory.EnumerateFiles(feed, "*.nupkg").Count()
-            .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package has its symbols");
+        Directory.EnumerateFiles(feed, "*.nupkg").Count(file => Path.GetFileName(file) != $"ActorQuorum.DistributedLock.{_version}.nupkg")
+            .ShouldBe(Directory.EnumerateFiles(feed, "*.snupkg").Count(), "each package with an assembly has its symbols");
 
         await File.WriteAllTextAsync(In("nuget.config"), $"""
             <configuration>

@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using System.Xml.Linq;
+
+namespace ActorQuorum.Api.Tests;
+
+/// <summary>A program can use whatever a package brings with it, so no package may bring less than in a release.</summary>
+public sealed class ReleasedDependencyTests
+{
+    [SkippableTheory]
+    [InlineData("7681660")]
+    [InlineData("88709988")]
+    [InlineData("b5a50f0b")]
+    [InlineData("4e250e24")]
+    [InlineData("035d1b92")]
+    public async Task Each_package_brings_the_packages_and_frameworks_that_it_brought(string commit)
+    {
+        Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
+        Skip.If((await RunGitAsync("rev-parse", "--is-shallow-repository")).Trim() == "true", "A shallow clone lacks the releases.");
+        var released = await ReadProjectsAsync(commit);
+        var current = Directory.EnumerateFiles(Path.Combine(Repository.Root, "src"), "*.csproj", SearchOption.AllDirectories)
+            .ToDictionary(GetName, file => XDocument.Load(file));
+
+        // The client first depended on the node. In later releases the node depends on the client, and NuGet allows no cycle.
+        if (commit == "88709988") released.Remove("ActorQuorum.Client");
+
+        var libraries = released.Keys.Where(name => !released[name].Descendants("PackAsTool").Any()).ToList();
+        var lost = libraries.SelectMany(
+            name => ListBrought(released, name).Except(ListBrought(current, name)).Select(other => $"{name} has lost {other}"));
+
+        ListBrought(released, "ActorQuorum.Server").ShouldContain("Google.Protobuf", "indirect dependencies must be found");
+        libraries.ShouldBeSubsetOf(current.Keys);
+        lost.ShouldBeEmpty("Restore the reference. A lighter package needs a new name.");
+    }
+
+    private static string GetName(string projectFile) => Path.GetFileNameWithoutExtension(projectFile.Replace('\\', '/'));
+
+    private static List<string> ListBrought(Dictionary<string, XDocument> projects, string name)
+    {
+        List<string> all = [name];
+        for (var i = 0; i < all.Count; i++)
+            if (projects.TryGetValue(all[i], out var project))
+                all.AddRange([.. ListReferences(project).Except(all)]);
+
+        // That package contains the core's assembly.
+        if (all.Contains("ActorQuorum.Abstractions")) all.Add("ActorQuorum.Core");
+        return all;
+    }
+
+    private static IEnumerable<string> ListReferences(XDocument project) =>
+        from item in project.Descendants()
+        where item.Name.LocalName is "ProjectReference" or "PackageReference" or "FrameworkReference"
+        where item.Attribute("PrivateAssets")?.Value != "all"
+        from include in item.Attributes("Include")
+        select item.Name == "ProjectReference" ? GetName(include.Value) : include.Value;
+
+    private static async Task<Dictionary<string, XDocument>> ReadProjectsAsync(string commit)
+    {
+        var files = await RunGitAsync("ls-tree", "-r", "--name-only", commit, "src");
+        Dictionary<string, XDocument> projects = [];
+        foreach (var file in files.Split('\n').Where(file => Path.GetExtension(file) == ".csproj"))
+            projects[GetName(file)] = XDocument.Parse(await RunGitAsync("show", $"{commit}:{file}"));
+        return projects;
+    }
+
+    private static async Task<string> RunGitAsync(params string[] arguments)
+    {
+        var start = new ProcessStartInfo("git", ["-C", Repository.Root, .. arguments]) { RedirectStandardOutput = true };
+        using var git = Process.Start(start)!;
+        var output = await git.StandardOutput.ReadToEndAsync();
+        await git.WaitForExitAsync();
+        git.ExitCode.ShouldBe(0, $"git {string.Join(' ', arguments)} failed.");
+        return output;
+    }
+}
