@@ -93,8 +93,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     [Theory]
     [InlineData("journal set identifier = null, manifest = 'Gone, Gone'", "Cannot read event 2 of 'a'")]
     [InlineData("snapshot set serializer_id = null, manifest = 'Gone, Gone'", "Cannot read snapshot 2 of 'a'")]
-    [InlineData("journal set identifier = null, manifest = 'System.Byte[]'", "does not give the stored bytes of event 2 of 'a'")]
-    public async Task A_row_without_a_serializer_id_is_named(string change, string message)
+    public async Task A_row_with_neither_a_serializer_id_nor_a_known_class_is_named(string change, string message)
     {
         await using var plugins = Start();
         await plugins.WriteAsync("a", 1, "one", "two", "three");
@@ -115,7 +114,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         (await JournalCopy.RunAsync(plugins.System, new() { From = s_memory, To = s_quorum, PersistenceIds = ["a"] }))
             .VerifiedEvents.ShouldBe(2);
         var lossy = JournalCopy.RunAsync(plugins.System, new() { From = s_memory, To = s_quorum, PersistenceIds = ["b"] });
-        (await Should.ThrowAsync<InvalidDataException>(lossy)).Message.ShouldMatch("'b'.*the payload of event 1");
+        (await Should.ThrowAsync<InvalidDataException>(lossy)).Message.ShouldMatch("event 1 of 'b'.*Hiding.*Skip");
     }
 
     [Fact]
@@ -165,7 +164,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         await using var plugins = Start();
         Akka.Persistence.Persistence.Instance.Apply(plugins.System);
         var own = ((ExtendedActorSystem)plugins.System).Serialization;
-        var bytes = ByteSystem.Start((ExtendedActorSystem)plugins.System, journals: [], moreIds: [], usesQuorum: false);
+        var bytes = ByteSystem.Start((ExtendedActorSystem)plugins.System, sides: [], moreIds: []);
         object[] wrappers = [new Persistent(new Note("one"), 1, "a"), new Akka.Persistence.Serialization.Snapshot(new Note("state"))];
 
         var read = Array.ConvertAll(wrappers, wrapper =>

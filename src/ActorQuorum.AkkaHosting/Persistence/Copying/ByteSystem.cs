@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Persistence;
 using Akka.Serialization;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
@@ -27,23 +28,24 @@ internal static partial class ByteSystem
         """);
 
     /// <param name="original">The caller's system.</param>
-    /// <param name="journals">The ids of the journals.</param>
+    /// <param name="sides">The source and the target.</param>
     /// <param name="moreIds">The ids of serializers that it does not have.</param>
-    /// <param name="usesQuorum">Whether a plugin needs the original's quorum.</param>
-    public static ExtendedActorSystem Start(ExtendedActorSystem original, string[] journals, IEnumerable<int> moreIds, bool usesQuorum)
+    public static ExtendedActorSystem Start(ExtendedActorSystem original, CopySettings[] sides, IEnumerable<int> moreIds)
     {
         var own = original.Settings.Setup.Get<SerializationSetup>().GetOrElse(SerializationSetup.Create(static _ => []));
-        var bound = own.CreateSerializers(original).Select(details => details.Serializer.Identifier);
-        HashSet<int> ids = [.. ListConfiguredIds(original), .. bound, .. moreIds];
+        List<SerializerDetails> known = [.. ListConfigured(original), .. own.CreateSerializers(original)];
+        HashSet<int> ids = [.. known.Select(details => details.Serializer.Identifier), .. moreIds];
 
-        // Those from HOCON keep their types, because a plugin can wrap events with a serializer that it finds by type.
-        var serializers = SerializationSetup.Create(system => [.. CreateSerializers(system, ids)]);
+        // A row without a serializer id finds its serializer by type. So does a plugin that wraps events, and it needs the real one.
+        var wrapping = sides.SelectMany(side => side.ListClasses()).Append(typeof(Persistent)).Select(type => type.Assembly).ToHashSet();
+        var replaced = known.GroupBy(details => details.Alias).Select(sameName => sameName.Last())
+            .Where(details => !details.UseFor.IsEmpty || !wrapping.Contains(details.Serializer.GetType().Assembly)).ToList();
+        var serializers = SerializationSetup.Create(system => [.. CreateSerializers(system, ids, replaced)]);
 
-        // Akka's filter would drop events of a writer that has returned after another one.
-        var unfiltered = ConfigurationFactory.ParseString(string.Join('\n', journals.Select(id => $"{id}.replay-filter.mode = off")));
-        var bootstrap = BootstrapSetup.Create().WithConfig(s_settings.WithFallback(unfiltered).WithFallback(original.Settings.Config));
+        var overrides = ConfigurationFactory.ParseString(string.Join('\n', sides.SelectMany(side => side.ListOverrides())));
+        var bootstrap = BootstrapSetup.Create().WithConfig(s_settings.WithFallback(overrides).WithFallback(original.Settings.Config));
         var setup = original.Settings.Setup.And(bootstrap).And(serializers);
-        if (usesQuorum) setup = setup.And(new QuorumSetup(QuorumSetup.GetStore(original)));
+        if (sides.Any(side => side.UsesQuorum)) setup = setup.And(new QuorumSetup(QuorumSetup.GetStore(original)));
         return (ExtendedActorSystem)ActorSystem.Create(original.Name, setup);
     }
 
@@ -56,24 +58,30 @@ internal static partial class ByteSystem
     [GeneratedRegex(@"Cannot find serializer with id \[(-?[0-9]{1,10})\]")]
     private static partial Regex UnknownSerializer();
 
-    private static IEnumerable<int> ListConfiguredIds(ExtendedActorSystem system)
+    private static IEnumerable<SerializerDetails> ListConfigured(ExtendedActorSystem system)
     {
         var settings = system.Settings.Config.GetConfig("akka.actor.serialization-settings");
         foreach (var (name, className) in system.Settings.Config.GetConfig("akka.actor.serializers").AsEnumerable())
         {
             if (Type.GetType(className.GetString()) is not { } type) continue;
             object[] arguments = settings.GetConfig(name) is { IsEmpty: false } own ? [system, own] : [system];
-            yield return ((Serializer)Activator.CreateInstance(type, arguments)!).Identifier;
+            yield return SerializerDetails.Create(name, (Serializer)Activator.CreateInstance(type, arguments)!, []);
         }
     }
 
-    private static IEnumerable<SerializerDetails> CreateSerializers(ExtendedActorSystem system, IEnumerable<int> ids)
+    private static IEnumerable<SerializerDetails> CreateSerializers(
+        ExtendedActorSystem system, IEnumerable<int> ids, List<SerializerDetails> replaced)
     {
         var type = typeof(object);
         foreach (var id in ids)
         {
             type = typeof(StoredPayload.Of<>).MakeGenericType(type);
             yield return SerializerDetails.Create($"stored-{id}", new StoredPayload.PassingSerializer(system, id, type), [type]);
+            foreach (var real in replaced.Where(details => details.Serializer.Identifier == id))
+            {
+                var passing = new StoredPayload.PassingSerializer(system, id, type, real.Serializer);
+                yield return SerializerDetails.Create(real.Alias, passing, real.UseFor);
+            }
         }
     }
 }

@@ -23,19 +23,21 @@ internal sealed class CopyRun
     private readonly CopySide _from;
     private readonly CopySide _to;
     private readonly CopySource _source;
+    private readonly PayloadProof _proof;
     private readonly ParallelOptions _parallel;
 
     /// <summary>The highest sequence number of each id in the target. So the target itself says where a stopped copy continues.</summary>
     private readonly ConcurrentDictionary<string, long> _copied = new();
 
-    public CopyRun(ExtendedActorSystem system, JournalCopyOptions options, CopyCounter counter, bool copiesBytes, CancellationToken stop)
+    public CopyRun(CopySystems systems, JournalCopyOptions options, CopyCounter counter, CancellationToken stop)
     {
-        _system = system;
+        _system = systems.Events;
+        _proof = new(systems);
         _options = options;
         _counter = counter;
-        _from = new(system, options.From, stop);
-        _to = new(system, options.To, stop);
-        _source = new(_from, [.. options.Skip?.Distinct() ?? []], copiesBytes);
+        _from = new(systems, options.From, stop);
+        _to = new(systems, options.To, stop);
+        _source = new(_from, [.. options.Skip?.Distinct() ?? []], systems);
         _parallel = new() { MaxDegreeOfParallelism = ConcurrentIds, CancellationToken = stop };
     }
 
@@ -50,11 +52,6 @@ internal sealed class CopyRun
         _counter.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
         return _counter.Counts;
     }
-
-    /// <summary>Names the part in which two payloads differ, or returns null.</summary>
-    private static string? ComparePayloads(object source, object target) => source is StoredPayload bytes
-        ? target is StoredPayload copy ? bytes.Compare(copy) : "the form of the payload"
-        : ObjectComparison.AreSame(source, target) ? null : "the payload";
 
     private async Task<HashSet<string>> ListIdsAsync()
     {
@@ -200,7 +197,7 @@ internal sealed class CopyRun
                 _counter.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
 
             bool IsCopy(SelectedSnapshot? other) =>
-                other?.Metadata.SequenceNr == to && ComparePayloads(snapshot.Snapshot, other.Snapshot) is null;
+                other?.Metadata.SequenceNr == to && _proof.Compare(snapshot.Snapshot, other.Snapshot) is null;
         }
 
         // An actor would recover from a snapshot that the source no longer has. It may be someone's only copy, so it is not deleted.
@@ -224,9 +221,9 @@ internal sealed class CopyRun
         {
             if (source.SequenceNr != target.SequenceNr)
                 throw OnlyOneHas(id, Math.Min(source.SequenceNr, target.SequenceNr), isInSource: source.SequenceNr < target.SequenceNr);
-            var part = (source.Manifest ?? "") != (target.Manifest ?? "") ? "the manifest"
+            var part = !PayloadProof.IsSameManifest(source.Manifest ?? "", target.Manifest ?? "") ? "the manifest"
                 : _to.ReadsTags && !tags.SequenceEqual(storedTags) ? "a tag"
-                : ComparePayloads(source.Payload, target.Payload);
+                : _proof.Compare(source.Payload, target.Payload);
             if (part is not null) throw Differs(id, $"{part} of event {source.SequenceNr} is not the same");
         }
 
@@ -241,7 +238,8 @@ internal sealed class CopyRun
     private InvalidDataException Differs(string id, string how) => new(
         $"'{id}' differs between {_from.Name} and {_to.Name}: {how}. "
         + "Stop the actors that write to either one, and copy again. "
-        + "Use an empty target if it has events of its own, a copy with another Skip, or a copy by version 0.9.");
+        + "Use an empty target if it has events of its own, or a copy with another Skip. "
+        + "To continue a copy by version 0.9, set CopiesObjects. If objects are copied, check that the target stores all their fields.");
 
     private ConfiguredCancelableAsyncEnumerable<T> Read<T>(Source<T, Akka.NotUsed> source) =>
         source.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_parallel.CancellationToken).ConfigureAwait(false);

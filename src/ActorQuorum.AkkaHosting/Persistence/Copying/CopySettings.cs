@@ -16,10 +16,9 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
 {
     public bool UsesQuorum => ListClasses().Any(type => type == typeof(QuorumJournal) || type == typeof(QuorumSnapshotStore));
 
-    /// <summary>Whether a plugin keeps objects, which another actor system cannot reach.</summary>
-    public bool UsesMemory => ListClasses().Any(IsInMemory);
+    public bool HasEventsInMemory => typeof(MemoryJournal).IsAssignableFrom(FindClass(plugins.Journal));
 
-    public bool UsesOnlyMemory => ListClasses().All(IsInMemory);
+    public bool HasSnapshotsInMemory => typeof(MemorySnapshotStore).IsAssignableFrom(FindClass(plugins.SnapshotStore));
 
     /// <exception cref="ArgumentException">A setting would make the copy fail, or change the events.</exception>
     public void Check()
@@ -44,10 +43,18 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
         }
     }
 
-    private static bool IsInMemory(Type type) =>
-        type.IsAssignableTo(typeof(MemoryJournal)) || type.IsAssignableTo(typeof(MemorySnapshotStore));
+    /// <summary>Returns the lines of HOCON that the plugins need in a <see cref="ByteSystem"/>.</summary>
+    public IEnumerable<string> ListOverrides()
+    {
+        // Akka's filter would drop events of a writer that has returned after another one.
+        yield return $"{plugins.Journal}.replay-filter.mode = off";
 
-    private IEnumerable<Type> ListClasses() => new[] { plugins.Journal, plugins.SnapshotStore }.Select(FindClass).OfType<Type>();
+        // Akka remembers the first serializer that it finds for a type, so a query must find the same one as a replay.
+        var serializer = all.GetString($"{plugins.Journal}.serializer");
+        if (plugins.ReadJournal is not null && serializer is not null) yield return $"{plugins.ReadJournal}.serializer = \"{serializer}\"";
+    }
+
+    public IEnumerable<Type> ListClasses() => new[] { plugins.Journal, plugins.SnapshotStore }.Select(FindClass).OfType<Type>();
 
     private string GetKeyPrefix(string id) => new PluginSettings(all.GetConfig(id), PluginSettings.JournalSection).KeyPrefix;
 

@@ -28,16 +28,21 @@ internal sealed class CopySide
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
     private readonly ExtendedActorSystem _system;
+    private readonly PayloadProof _proof;
     private readonly IActorRef _journal;
     private readonly IActorRef? _snapshots;
     private readonly string? _readJournal;
     private readonly CancellationToken _cancellation;
     private readonly (SlicedWriter Writer, int MaxBytes, int PrefixBytes)? _quorum;
 
-    public CopySide(ExtendedActorSystem system, PersistencePlugins plugins, CancellationToken cancellation)
+    public CopySide(CopySystems systems, PersistencePlugins plugins, CancellationToken cancellation)
     {
-        var persistence = Akka.Persistence.Persistence.Instance.Apply(system);
-        (_system, _cancellation, Name, _journal) = (system, cancellation, plugins.Journal, persistence.JournalFor(plugins.Journal));
+        var system = systems.Events;
+        _system = system;
+        _proof = new(systems);
+        _cancellation = cancellation;
+        Name = plugins.Journal;
+        _journal = Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(plugins.Journal);
         var config = system.Settings.Config.GetConfig(plugins.Journal);
         _readJournal = plugins.ReadJournal;
         if (Type.GetType(config.GetString("class")) == typeof(QuorumJournal))
@@ -48,10 +53,11 @@ internal sealed class CopySide
         }
 
         if (plugins.SnapshotStore is not { } store) return;
-        (_snapshots, config) = (persistence.SnapshotStoreFor(store), system.Settings.Config.GetConfig(store));
+        _snapshots = Akka.Persistence.Persistence.Instance.Apply(systems.Snapshots).SnapshotStoreFor(store);
+        config = system.Settings.Config.GetConfig(store);
         if (Type.GetType(config.GetString("class")) != typeof(Snapshots.QuorumSnapshotStore)) return;
         var prefix = new PluginSettings(config, PluginSettings.SnapshotSection).KeyPrefix;
-        SnapshotIds = new SlicedBrowser(PluginStore.Of(system).GetRouter(prefix)).ListSnapshotIdsAsync();
+        SnapshotIds = new SlicedBrowser(PluginStore.Of(systems.Snapshots).GetRouter(prefix)).ListSnapshotIdsAsync();
     }
 
     public string Name { get; }
@@ -149,6 +155,9 @@ internal sealed class CopySide
     public async Task SaveAsync(SelectedSnapshot snapshot)
     {
         var item = new JournalItem(snapshot.Metadata.PersistenceId, snapshot.Metadata.SequenceNr, IsSnapshot: true);
+
+        // Other stores may choose another serializer, so only the later comparison can judge them.
+        if (SnapshotIds is not null) _proof.RequireRoundTrip(snapshot.Snapshot, item);
         var saving = AskAsync(_snapshots!, _ => new SaveSnapshot(snapshot.Metadata, snapshot.Snapshot));
         await CopyErrors.NameAsync(saving, $"save {item}").ConfigureAwait(false);
         RequireTaken(snapshot.Snapshot, item);
@@ -162,13 +171,14 @@ internal sealed class CopySide
             + "Empty the target, and set CopiesObjects.");
     }
 
-    /// <summary>Some plugins ignore the lower bound.</summary>
+    /// <summary>Some plugins ignore the lower bound, and the one in memory ignores an upper bound of zero.</summary>
     private async Task<SelectedSnapshot?> LoadUnnamedAsync(string id, long from, long to)
     {
         if (_snapshots is null || to < from) return null;
         var criteria = new SnapshotSelectionCriteria(to, DateTime.MaxValue, from);
         var answers = await AskAsync(_snapshots, _ => new LoadSnapshot(id, criteria, to)).ConfigureAwait(false);
-        return ((LoadSnapshotResult)answers[0]).Snapshot is { } found && found.Metadata.SequenceNr >= from ? found : null;
+        var found = ((LoadSnapshotResult)answers[0]).Snapshot;
+        return found?.Metadata.SequenceNr >= from && found.Metadata.SequenceNr <= to ? found : null;
     }
 
     private async Task AppendAsync(List<CopiedEvent> events, IReadOnlyDictionary<string, long> stored)
@@ -179,6 +189,7 @@ internal sealed class CopySide
         foreach (var next in events)
         {
             var item = new JournalItem(next.Event.PersistenceId, next.Event.SequenceNr);
+            _proof.RequireRoundTrip(next.Event.Payload, item);
             var write = Serialize(next, item);
             var highest = queued.GetValueOrDefault(item.PersistenceId, stored[item.PersistenceId]);
             var record = new RecordWrite(item.PersistenceId, highest, default);

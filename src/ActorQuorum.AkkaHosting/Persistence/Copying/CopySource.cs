@@ -5,8 +5,8 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 /// <summary>Reads the source of a copy. It never asks for a skipped item, because that may be unreadable.</summary>
 /// <param name="side">The plugins.</param>
 /// <param name="skipped">The items to leave out.</param>
-/// <param name="needsBytes">Whether each payload must be a <see cref="StoredPayload"/>.</param>
-internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem> skipped, bool needsBytes)
+/// <param name="systems">The actor systems of the plugins.</param>
+internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem> skipped, CopySystems systems)
 {
     private readonly ILookup<(string Id, bool IsSnapshot), long> _skipped =
         skipped.OrderBy(item => item.SequenceNr).ToLookup(item => (item.PersistenceId, item.IsSnapshot), item => item.SequenceNr);
@@ -29,7 +29,6 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
         foreach (var end in _skipped[(id, false)].Where(number => number >= from && number <= to).Select(number => number - 1).Append(to))
         {
             var page = from <= end ? await side.ReadAsync(id, from, end).ConfigureAwait(false) : [];
-            page.ForEach(next => RequireBytes(next.Event.Payload, new(id, next.Event.SequenceNr)));
             if (page.Count > 0) return page;
             from = end + 2;
         }
@@ -42,12 +41,7 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
     {
         foreach (var below in _skipped[(id, true)].Where(number => number <= to).Reverse().Append(-1))
         {
-            if (await side.LoadAsync(id, to, from: below + 1).ConfigureAwait(false) is { } snapshot)
-            {
-                RequireBytes(snapshot.Snapshot, new(id, snapshot.Metadata.SequenceNr, IsSnapshot: true));
-                return snapshot;
-            }
-
+            if (await side.LoadAsync(id, to, from: below + 1).ConfigureAwait(false) is { } snapshot) return snapshot;
             to = below - 1;
         }
 
@@ -63,19 +57,12 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
                 ? await side.LoadAsync(id, number, number).ConfigureAwait(false) is not null
                 : (await side.ReadAsync(id, number, number).ConfigureAwait(false)).Count > 0;
         }
-        catch (Exception e) when (e is InvalidDataException or UnreadableEventException && !IsFixedByRestart(e))
+        catch (Exception e) when (e is InvalidDataException or UnreadableEventException && !IsFixedByRestart(e, item))
         {
             return true;
         }
     }
 
-    private bool IsFixedByRestart(Exception error) => needsBytes && ByteSystem.FindUnknownId(error) is not null;
-
-    private void RequireBytes(object payload, JournalItem item)
-    {
-        if (!needsBytes || payload is StoredPayload) return;
-        throw new InvalidDataException(
-            $"{side.Name} does not give the stored bytes of {item}, for example because it has no serializer id. So the copy cannot "
-            + "prove that all of it survives. Set CopiesObjects if the class still has every stored field, or add it to Skip.");
-    }
+    private bool IsFixedByRestart(Exception error, JournalItem item) =>
+        systems.Of(item) != systems.Caller && ByteSystem.FindUnknownId(error) is not null;
 }

@@ -36,23 +36,23 @@ public sealed class JournalCopy
         from.Check();
         to.Check();
         var counter = new CopyCounter(system.Log, options);
-        if (options.CopiesObjects || from.UsesOnlyMemory || to.UsesOnlyMemory)
-        {
-            var run = new CopyRun((ExtendedActorSystem)system, options, counter, copiesBytes: false, cancellationToken);
-            return await run.RunAsync().ConfigureAwait(false);
-        }
+        var caller = (ExtendedActorSystem)system;
 
-        if (from.UsesMemory || to.UsesMemory)
-            throw new ArgumentException("A plugin in memory has objects instead of bytes. Set CopiesObjects.", nameof(options));
+        // A plugin in memory keeps objects, which another actor system cannot reach.
+        var hasEventBytes = !options.CopiesObjects && !from.HasEventsInMemory && !to.HasEventsInMemory;
+        var hasSnapshotBytes =
+            !options.CopiesObjects && options.From.SnapshotStore is not null && !from.HasSnapshotsInMemory && !to.HasSnapshotsInMemory;
+        if (!hasEventBytes && !hasSnapshotBytes)
+            return await new CopyRun(new(caller, caller, caller), options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
 
         // The source can name serializers that the caller no longer has. Each one shows only in an error.
         for (HashSet<int> moreIds = []; ; counter.BeginAgain())
         {
-            var bytes = ByteSystem.Start(
-                (ExtendedActorSystem)system, [options.From.Journal, options.To.Journal], moreIds, from.UsesQuorum || to.UsesQuorum);
+            var bytes = ByteSystem.Start(caller, [from, to], moreIds);
+            var systems = new CopySystems(caller, hasEventBytes ? bytes : caller, hasSnapshotBytes ? bytes : caller);
             try
             {
-                return await new CopyRun(bytes, options, counter, copiesBytes: true, cancellationToken).RunAsync().ConfigureAwait(false);
+                return await new CopyRun(systems, options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
             }
             catch (Exception e) when (ByteSystem.FindUnknownId(e) is { } id && !moreIds.Contains(id))
             {

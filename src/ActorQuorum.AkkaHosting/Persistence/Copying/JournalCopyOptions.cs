@@ -45,7 +45,7 @@ public sealed class JournalCopyOptions
     public IEnumerable<JournalItem>? Skip { get; init; }
 
     /// <summary>
-    /// Whether to deserialize each payload and serialize it again, for a plugin that does not give or take its bytes. The objects on both
+    /// Whether to deserialize each payload and serialize it again, for a target that does not take its bytes. The objects on both
     /// sides must have the same fields. Whatever the source's serializer drops while it reads is lost without an error.
     /// </summary>
     public bool CopiesObjects { get; init; }

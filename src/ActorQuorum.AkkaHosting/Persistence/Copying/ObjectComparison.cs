@@ -1,11 +1,13 @@
 using System.Collections;
 using System.Reflection;
 using Akka.Actor;
+using Google.Protobuf;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
 /// <summary>Compares two events by their fields. It uses no serializer, which would hide whatever it has dropped.</summary>
-internal sealed class ObjectComparison
+/// <param name="read">Turns stored bytes into their object. Akka's own snapshots can contain some.</param>
+internal sealed class ObjectComparison(Func<StoredPayload, object>? read)
 {
     private const int MaxDepth = 200;
     private const BindingFlags OwnFields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
@@ -13,7 +15,8 @@ internal sealed class ObjectComparison
     /// <summary>The objects on the way to the current one. A cycle leads back to one of them.</summary>
     private readonly HashSet<object> _path = new(ReferenceEqualityComparer.Instance);
 
-    public static bool AreSame(object left, object right) => new ObjectComparison().Compare(left, right);
+    public static bool AreSame(object left, object right, Func<StoredPayload, object>? read = null) =>
+        new ObjectComparison(read).Compare(left, right);
 
     private static IEnumerable<FieldInfo> ListFields(Type? type) =>
         type is null ? [] : type.GetFields(OwnFields).Concat(ListFields(type.BaseType));
@@ -28,8 +31,11 @@ internal sealed class ObjectComparison
     {
         if (ReferenceEquals(left, right)) return true;
         if (left is null || right is null) return false;
+        if (read is not null && left is StoredPayload leftBytes) left = read(leftBytes);
+        if (read is not null && right is StoredPayload rightBytes) right = read(rightBytes);
         if (left is IActorRef own) return right is IActorRef other && own.Path.Equals(other.Path);
-        if (left is string or decimal or Enum or Type or Uri || left.GetType().IsPrimitive) return left.Equals(right);
+        if (left is string or decimal or Enum or Type or Uri or ActorPath or IMessage || left.GetType().IsPrimitive)
+            return left.Equals(right);
         if (left is byte[] bytes) return right is byte[] copy && bytes.AsSpan().SequenceEqual(copy);
         if (!_path.Add(left)) return true;
         var isSame = _path.Count <= MaxDepth && CompareParts(left, right);

@@ -16,6 +16,15 @@ internal abstract class StoredPayload
     /// <summary>Whether a plugin has asked for the bytes. One that has not has stored something else.</summary>
     public bool WasTaken { get; private set; }
 
+    /// <summary>Returns the object that a program with these serializers reads.</summary>
+    public object Deserialize(Serialization serializers) =>
+        serializers.Deserialize(_payload.Bytes, _payload.SerializerId, _payload.Manifest);
+
+    /// <summary>Whether the other payload is this one without its manifest.</summary>
+    public bool EqualsWithoutManifest(StoredPayload other) =>
+        other._payload is { Manifest: "", Bytes: { } bytes } && other._payload.SerializerId == _payload.SerializerId
+        && bytes.AsSpan().SequenceEqual(_payload.Bytes);
+
     /// <summary>Names the first part that differs, or returns null.</summary>
     public string? Compare(StoredPayload other) =>
         other._payload.Bytes is null || !_payload.Bytes.AsSpan().SequenceEqual(other._payload.Bytes) ? "the payload"
@@ -27,15 +36,21 @@ internal abstract class StoredPayload
     internal sealed class Of<TDistinct> : StoredPayload;
 
     /// <summary>Passes the bytes and the manifest of one serializer id through unchanged.</summary>
-    internal sealed class PassingSerializer(ExtendedActorSystem owner, int id, Type type) : SerializerWithStringManifest(owner)
+    /// <param name="owner">The actor system.</param>
+    /// <param name="id">The serializer id.</param>
+    /// <param name="storedType">The type of the id's payloads.</param>
+    /// <param name="replaced">The serializer whose bindings this one has taken, if any. It writes the objects of those types.</param>
+    internal sealed class PassingSerializer(ExtendedActorSystem owner, int id, Type storedType, Serializer? replaced = null)
+        : SerializerWithStringManifest(owner)
     {
         public override int Identifier => id;
 
-        public override string Manifest(object o) => ((StoredPayload)o)._payload.Manifest;
+        public override string Manifest(object o) =>
+            o is StoredPayload stored ? stored._payload.Manifest : Serialization.ManifestFor(replaced!, o);
 
         public override byte[] ToBinary(object obj)
         {
-            var stored = (StoredPayload)obj;
+            if (obj is not StoredPayload stored) return replaced!.ToBinary(obj);
             stored.WasTaken = true;
             return stored._payload.Bytes;
         }
@@ -50,7 +65,7 @@ internal abstract class StoredPayload
                 if (isAkkas && unwrapper.Identifier == id && Names(manifest, wrapper)) return unwrapper.FromBinary(bytes, wrapper);
             }
 
-            var stored = (StoredPayload)Activator.CreateInstance(type)!;
+            var stored = (StoredPayload)Activator.CreateInstance(storedType)!;
             stored._payload = new(id, manifest ?? "", bytes ?? []);
             return stored;
         }

@@ -6,6 +6,7 @@ using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Persistence;
 using Akka.Persistence.Query;
+using Akka.Serialization;
 using Akka.Streams;
 using Akka.Streams.Dsl;
 
@@ -18,7 +19,8 @@ internal sealed class PluginSystem : IAsyncDisposable
     private readonly Lazy<ActorMaterializer> _materializer;
 
     public PluginSystem(
-        QuorumStore store, string? keyPrefix = null, string settings = "", Config? more = null, JournalClusters? clusters = null)
+        QuorumStore store, string? keyPrefix = null, string settings = "", Config? more = null, JournalClusters? clusters = null,
+        SerializationSetup? serializers = null)
     {
         (_store, KeyPrefix) = (store, keyPrefix ?? Guid.NewGuid().ToString("n")[..8]);
         var config = ConfigurationFactory.ParseString($$"""
@@ -27,7 +29,7 @@ internal sealed class PluginSystem : IAsyncDisposable
             {{settings}}
             """).WithFallback(new QuorumPersistenceOptions { KeyPrefix = KeyPrefix }.ToConfig()).WithFallback(more ?? Config.Empty);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), new QuorumSetup(store), clusters ?? new());
-        System = ActorSystem.Create("bank", setup);
+        System = ActorSystem.Create("bank", serializers is null ? setup : setup.And(serializers));
         _materializer = new(() => System.Materializer());
     }
 

@@ -1,0 +1,68 @@
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using Akka.Util;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Copying;
+
+/// <summary>Proves that a payload survives a copy: by its bytes if the source gives them, and otherwise by its fields.</summary>
+internal sealed class PayloadProof(CopySystems systems)
+{
+    /// <summary>A row without a serializer id names its class in any form, and the copy in Akka's short form.</summary>
+    public static bool IsSameManifest(string source, string target)
+    {
+        try
+        {
+            return source == target || Type.GetType(source)?.TypeQualifiedName() == target;
+        }
+        catch (Exception e) when (e is FileLoadException or ArgumentException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Names the part in which two payloads differ, or returns null.</summary>
+    public string? Compare(object source, object target)
+    {
+        if (source is not StoredPayload bytes) return AreReadAlike(source, target) ? null : "the payload";
+        if (target is not StoredPayload copy) return "the form of the payload";
+        var part = bytes.Compare(copy);
+
+        // An earlier copy of objects has left out the manifest of an old row, if the serializer needs none.
+        return part is not null && bytes.EqualsWithoutManifest(copy) && AreReadAlike(source, target) ? null : part;
+    }
+
+    /// <exception cref="InvalidDataException">The payload is an object that its serializer would change.</exception>
+    public void RequireRoundTrip(object payload, JournalItem item)
+    {
+        if (payload is StoredPayload) return;
+        Exception? cause = null;
+        try
+        {
+            var (serializerId, manifest, bytes) = Payloads.Serialize(systems.Of(item), payload);
+            if (ObjectComparison.AreSame(payload, systems.Caller.Serialization.Deserialize(bytes, serializerId, manifest), Read)) return;
+        }
+        catch (Exception e)
+        {
+            cause = e;
+        }
+
+        throw new InvalidDataException(
+            $"Cannot copy {item}, because the serializer of {payload.GetType()} does not restore all of its fields. "
+            + $"Bind the class to another serializer, or add the item to Skip. {cause?.Message}".TrimEnd(),
+            cause);
+    }
+
+    private bool AreReadAlike(object source, object target)
+    {
+        try
+        {
+            return ObjectComparison.AreSame(source, target, Read);
+        }
+        catch (Exception) when (target is StoredPayload)
+        {
+            // A serializer can throw anything for bytes that it cannot read.
+            return false;
+        }
+    }
+
+    private object Read(StoredPayload stored) => stored.Deserialize(systems.Caller.Serialization);
+}
