@@ -1,6 +1,5 @@
 using System.Text;
 using ActorQuorum.TestKit.Processes;
-using Akka.Actor;
 using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit;
