@@ -75,7 +75,7 @@ public sealed partial class SimulatedCluster
     public void Delay<TMessage>(TimeSpan delay, Func<TMessage, bool>? filter = null)
         where TMessage : MemberMessage
     {
-        ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
+        CheckDuration(delay);
         TraceFault($"delay {typeof(TMessage).Name} by {delay.TotalMilliseconds} ms");
         Network.Rules.TypedDelays.Add(message => Matches(message, filter) ? delay : TimeSpan.Zero);
     }
@@ -101,7 +101,7 @@ public sealed partial class SimulatedCluster
         select (source.Id, target.Id);
 
     /// <summary>Whether a node can exchange messages with a majority of its voters. Rules for messages are not considered.</summary>
-    private bool ReachesMajority(SimulatedNode node) => IsAwake(node) && node.Core.Membership.IsQuorum(id => id == node.Id
+    internal bool ReachesMajority(SimulatedNode node) => IsAwake(node) && node.Core.Membership.IsQuorum(id => id == node.Id
         || (_nodes.Exists(other => other.Id == id && IsAwake(other)) && !Network.IsCut(node.Id, id) && !Network.IsCut(id, node.Id)));
 
     private bool IsAwake(SimulatedNode node) => node.IsRunning && node.Process!.PausedUntil <= Now;

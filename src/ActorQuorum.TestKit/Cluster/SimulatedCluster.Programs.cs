@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Cluster;
@@ -16,10 +17,11 @@ public sealed partial class SimulatedCluster
     private SimulatedProgram TestProgram => field ??= new(ProgramHost, "test", main: null);
 
     /// <summary>Starts a process on a machine of its own, with a client of this cluster. It works while the cluster runs.</summary>
-    /// <param name="name">The name for partitions and traces: up to 64 letters, digits, dashes and underscores.</param>
+    /// <param name="name">The name for partitions and traces: up to 64 letters, digits and dashes.</param>
     /// <param name="main">Runs now and after each restart. An exception from it fails the test. The process outlives it.</param>
     /// <returns>The program.</returns>
     /// <exception cref="ArgumentException">The name is invalid or in use.</exception>
+    [OverloadResolutionPriority(2)]
     public SimulatedProgram StartProgram(string name, Func<ProgramContext, Task>? main = null)
     {
         if (Names.Contains(name)) throw new ArgumentException($"the name '{name}' is in use: choose another one", nameof(name));
@@ -27,6 +29,14 @@ public sealed partial class SimulatedCluster
         TraceFault($"start {name}");
         _programs.Add(program);
         return program;
+    }
+
+    /// <inheritdoc cref="StartProgram(string, Func{ProgramContext, Task})"/>
+    [OverloadResolutionPriority(1)]
+    public SimulatedProgram StartProgram(string name, Func<ProgramContext, ValueTask> main)
+    {
+        ArgumentNullException.ThrowIfNull(main);
+        return StartProgram(name, program => main(program).AsTask());
     }
 
     /// <summary>Starts a program whose first step awaits nothing, for example because it only creates actors.</summary>
@@ -62,6 +72,7 @@ public sealed partial class SimulatedCluster
     /// <param name="duration">The length of the pause in virtual time.</param>
     public void Pause(SimulatedProgram program, TimeSpan duration)
     {
+        CheckDuration(duration);
         BeginFault(program, "pause", FormattableString.Invariant($" for {duration.TotalMilliseconds:F0} ms"));
         program.Process.Pause(duration);
     }
@@ -81,6 +92,11 @@ public sealed partial class SimulatedCluster
         if (program is { IsRunning: true }) throw new InvalidOperationException($"{program.Name} is running; crash it first");
         BeginFault(program, "restart");
         program.Start();
+    }
+
+    private static void CheckDuration(TimeSpan duration, [CallerArgumentExpression(nameof(duration))] string? name = null)
+    {
+        if (duration.TotalDays is < 0 or > 365) throw new ArgumentOutOfRangeException(name, duration, "Use a time from zero to 365 days.");
     }
 
     private void BeginFault(SimulatedProgram program, string fault, string detail = "")

@@ -156,7 +156,7 @@ public sealed partial class SimulatedCluster
         RunUntil(
             () => Leader is { Core: var core } leader && core.AppliedIndex > 0 && core.Log.TermAt(core.AppliedIndex) == core.Term
                 && ReachesMajority(leader),
-            "a leader", withinSeconds);
+            "a leader that is not paused, and reaches a majority", withinSeconds);
         return Leader!;
     }
 

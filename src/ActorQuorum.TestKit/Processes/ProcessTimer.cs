@@ -4,16 +4,22 @@ internal sealed class ProcessTimer(Action callback, SimulatedProcess process, Ti
 {
     private TimeSpan _period = firstPeriod;
     private int _version;
+    private bool _isDisposed;
 
     public bool Change(TimeSpan dueTime, TimeSpan period)
     {
+        if (_isDisposed) return false;
         _period = period;
         var version = ++_version;
         if (dueTime != Timeout.InfiniteTimeSpan) FireAfter(dueTime, version);
         return true;
     }
 
-    public void Dispose() => _version++;
+    public void Dispose()
+    {
+        _isDisposed = true;
+        _version++;
+    }
 
     public ValueTask DisposeAsync()
     {

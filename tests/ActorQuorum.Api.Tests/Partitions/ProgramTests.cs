@@ -50,6 +50,57 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
         static async Task<int> ReadAsync(Channel<int> channel) => await channel.Reader.ReadAsync();
     }
 
+    [Fact]
+    public void Work_for_the_thread_pool_stays_in_the_simulation() => _cluster.Run(async program =>
+    {
+        var thread = Environment.CurrentManagedThreadId;
+        (await Task.Run(() => Environment.CurrentManagedThreadId)).ShouldBe(thread);
+        await program.Store.PutAsync("key", "value").ContinueWith(_ => program.Store.GetAsync("key"), TaskScheduler.Default).Unwrap();
+
+        using var timeout = new CancellationTokenSource(s_second, program.Time);
+        var cancelled = Task.Delay(Timeout.InfiniteTimeSpan, program.Time, timeout.Token);
+        (await Task.WhenAny(cancelled, Task.Delay(1.1 * s_second, program.Time))).ShouldBe(cancelled);
+
+        using var semaphore = new SemaphoreSlim(0);
+        using var timer = program.Time.CreateTimer(_ => semaphore.Release(), null, s_second, Timeout.InfiniteTimeSpan);
+        await semaphore.WaitAsync().WaitAsync(1.1 * s_second, program.Time).ConfigureAwait(false);
+
+        var system = program.CreateActorSystem();
+        var echo = system.ActorOf(Props.Create<global::Akka.TestKit.TestActors.SimpleEchoActor>());
+        (await echo.Ask<string>("hello")).ShouldBe("hello");
+        await system.Terminate();
+        Environment.CurrentManagedThreadId.ShouldBe(thread);
+    });
+
+    [Fact]
+    public void The_copy_of_an_isolated_program_is_stale()
+    {
+        var reader = _cluster.StartProgram("reader");
+        var copy = reader.Run(async program => new LocalCopy(program.Store, StoreRange.All));
+        _cluster.RunUntil(() => copy.Current.IsCurrent, "the copy is read");
+        _cluster.Isolate(reader);
+        _cluster.RunFor(5 * s_second);
+        copy.Current.IsCurrent.ShouldBeFalse();
+        _cluster.Heal();
+        _cluster.RunUntil(() => copy.Current.IsCurrent, "the copy is read again");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void No_exception_is_lost(bool isTimer)
+    {
+        if (isTimer) _cluster.StartProgram("job", own => own.Time.CreateTimer(async _ => await FailAsync(own), null, s_second, s_second));
+        else _cluster.StartProgram("job", own => FailAsync(own));
+        Should.Throw<SimulationFailedException>(() => _cluster.RunFor(10 * s_second)).InnerException.ShouldBeOfType<FormatException>();
+
+        static async ValueTask FailAsync(ProgramContext program)
+        {
+            await program.Store.GetAsync("key");
+            throw new FormatException();
+        }
+    }
+
     [Theory]
     [InlineData("isolate")]
     [InlineData("partition")]
@@ -72,6 +123,22 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
         held.IsHeld.ShouldBeFalse();
         _cluster.RunFor(30 * s_second);
     }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_program_keeps_its_lock_and_its_reads_through_a_failover(bool isPaused) =>
+        SimulatedCluster.TrySeeds(12, seed => new(nodes: 3, seed), cluster =>
+        {
+            var leader = cluster.RunUntilLeader();
+            var held = cluster.Run(program => program.Locks.AcquireAsync("job"));
+            if (isPaused) cluster.Pause(leader, 60 * s_second);
+            else cluster.Isolate(leader);
+            cluster.Run(program => program.Store.GetAsync("key"), withinSeconds: 5);
+            cluster.RunFor(12 * s_second);
+            cluster.StartProgram("late").Run(program => program.Store.PutAsync("key", "value"), withinSeconds: 1);
+            held.IsHeld.ShouldBeTrue();
+        });
 
     [Fact]
     public void A_restart_runs_the_main_function_again_behind_the_same_cut()
@@ -166,7 +233,7 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
     [Theory]
     [InlineData("n1")]
     [InlineData("")]
-    [InlineData("two words")]
+    [InlineData("a_b")]
     public void A_program_needs_a_free_and_plain_name(string name) => Should.Throw<ArgumentException>(() => _cluster.StartProgram(name));
 
     private static async Task LibraryAsync(ProgramContext program, string key)

@@ -15,7 +15,7 @@ public sealed class ProgramContext
     internal ProgramContext(UserProcess process, ProgramReach reach)
     {
         _process = process;
-        Store = new(new OwnedGateway(new SimulatedGateway(process.Host, process.Process.Clock) { Reach = reach }, process));
+        Store = new(new UserGateway(new SimulatedGateway(process.Host, process.Process.Clock) { Reach = reach }, process));
     }
 
     /// <summary>The program's name.</summary>
@@ -31,7 +31,7 @@ public sealed class ProgramContext
     public QuorumLocks Locks => field ??= new(Store, new() { Holder = Name, Time = Time });
 
     /// <summary>The process's clock. Pass it to <c>Task.Delay</c>, <c>CancellationTokenSource</c> and <c>PeriodicTimer</c>.</summary>
-    public TimeProvider Time => _process.Process.Clock;
+    public TimeProvider Time => field ??= new UserClock(_process);
 
     /// <inheritdoc cref="SimulatedCluster.Random"/>
     public Random Random => _process.Host.Cluster.Random;

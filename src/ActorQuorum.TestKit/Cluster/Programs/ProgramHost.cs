@@ -30,7 +30,8 @@ internal sealed class ProgramHost(SimulatedCluster cluster)
             throw SeededTest.CreateFailure(
                 cluster,
                 "a program ran on another thread, so the run cannot be replayed. Give program.Time to delays and timeouts, and "
-                + $"avoid Task.Run, CancelAsync, real I/O and ConfigureAwait(false). The other thread was\n{stack}");
+                + "avoid real I/O, new threads, and a channel's ReadAllAsync. In an actor, avoid Task.Yield and channels. "
+                + $"The stack of that thread:\n{stack}");
         }
 
         throw new GuaranteeViolationException(

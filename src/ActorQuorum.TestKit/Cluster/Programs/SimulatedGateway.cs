@@ -21,6 +21,7 @@ internal sealed class SimulatedGateway(
     private static readonly TimeSpan s_maxLatency = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan s_maxSlowLatency = TimeSpan.FromMilliseconds(800);
     private static readonly TimeSpan s_connectionTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxRequestTime = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan s_watchReconnectInterval = TimeSpan.FromSeconds(2);
 
     private readonly SimulatedCluster _cluster = cluster ?? programs.Cluster;
@@ -39,7 +40,7 @@ internal sealed class SimulatedGateway(
     /// <summary>Whether a lost request fails only after the cut, as when a firewall drops packets.</summary>
     public bool HasSilentCuts { get; init; }
 
-    /// <summary>Null if the program reaches all nodes.</summary>
+    /// <summary>Set for a user's program, which also avoids the nodes that a real client would leave.</summary>
     public ProgramReach? Reach { get; init; }
 
     private TimeSpan Silence => HasSilentCuts && IsCut ? CutUntil - _cluster.Now : TimeSpan.Zero;
@@ -63,11 +64,15 @@ internal sealed class SimulatedGateway(
         SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        FollowAsync(keys, fromRevision == 0 ? _cluster.LatestRevision + 1 : fromRevision, cancellationToken);
+        WatchAsync(keys, fromRevision, WatchKind.Ordinary, cancellationToken);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
+        FollowAsync(keys, fromRevision == 0 ? _cluster.LatestRevision + 1 : fromRevision, kind, cancellationToken);
 
     /// <summary>Reconnects regularly, because a node that has crashed does not end its watches.</summary>
     private async IAsyncEnumerable<StoreChanges> FollowAsync(
-        KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        KeyInterval keys, long fromRevision, WatchKind kind, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -89,6 +94,8 @@ internal sealed class SimulatedGateway(
 
             // A real client asks the node to end a watch without a leader, so it does not stay with a removed member.
             if (_node is { IsRunning: true, Actors.View.Core.Leader.IsNone: true }) _node = null;
+            if (kind == WatchKind.Unbroken && Reach is not null && (_node is null || !Reaches(_node) || !_cluster.ReachesMajority(_node)))
+                throw new QuorumException(QuorumError.NoLeader, "the watch was interrupted");
         }
     }
 
@@ -104,7 +111,16 @@ internal sealed class SimulatedGateway(
 
     private bool Reaches(SimulatedNode node) => !IsCut && Reach?.Includes(node) != false;
 
-    private bool CanConnect(SimulatedNode? node) => node is { IsRunning: true } && Reach?.Includes(node) != false;
+    private bool CanConnect(SimulatedNode? node) => node is { IsRunning: true } && Reach?.Prefers(node, _cluster) != false;
+
+    /// <summary>Ends a request at its deadline, or when another node has become the better one.</summary>
+    private void Supervise(SimulatedNode? node, TimeSpan deadline, Task response, Action giveUp) =>
+        _cluster.Simulation.After(s_connectionTimeout, () =>
+        {
+            if (response.IsCompleted) return;
+            if (_cluster.Now < deadline && CanConnect(node)) Supervise(node, deadline, response, giveUp);
+            else giveUp();
+        });
 
     private SimulatedNode? Connect()
     {
@@ -125,6 +141,7 @@ internal sealed class SimulatedGateway(
         if (!programs.Thread.CheckCurrent()) programs.ThrowIfLeft();
         var response = new TaskCompletionSource<CommandResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         var node = Connect();
+        if (Reach is not null) Supervise(node, _cluster.Now + s_maxRequestTime, response.Task, () => LoseConnection(kind, response));
         Transmit(() =>
         {
             if (node is not { IsRunning: true } || !Reaches(node) || (embeddedNode is not null && clock.Process!.IsStopped))

@@ -17,7 +17,7 @@ public sealed partial class SimulatedProgram
     {
         ArgumentNullException.ThrowIfNull(name);
         if (!ValidName().IsMatch(name))
-            throw new ArgumentException($"'{name}' is no name for a program: use up to 64 letters and digits, with - or _", nameof(name));
+            throw new ArgumentException($"'{name}' is not a valid program name: use up to 64 letters, digits and dashes", nameof(name));
         _host = host;
         _main = main;
         Name = name;
@@ -72,7 +72,7 @@ public sealed partial class SimulatedProgram
         : IsCompleted ? $"{Name} completed"
         : $"{Name} awaits a task (a delay or timeout without program.Time never ends)";
 
-    [GeneratedRegex(@"^[a-zA-Z0-9][a-zA-Z0-9_-]{0,63}\z")]
+    [GeneratedRegex(@"^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}\z")]
     private static partial Regex ValidName();
 
     private async Task RunMainAsync()
@@ -101,7 +101,7 @@ public sealed partial class SimulatedProgram
         _process.Start(() => started = StartAsync());
         _host.Cluster.RunUntil(
             () => started is { IsCompletedSuccessfully: false } or { Result.IsCompleted: true },
-            $"the code in {Name} ends. Its delays and timeouts need program.Time", withinSeconds);
+            $"the code in the program '{Name}' ends. Its delays and timeouts need program.Time", withinSeconds);
         return started!.GetAwaiter().GetResult();
 
         async Task<TTask> StartAsync() => work(_context);

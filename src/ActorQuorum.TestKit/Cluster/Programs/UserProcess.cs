@@ -10,15 +10,19 @@ namespace ActorQuorum.TestKit.Cluster.Programs;
 
 /// <summary>Runs a user's tasks, timers and actors on the simulation's thread, from one start of a program to its crash.</summary>
 /// <remarks>
-/// Actors, timers and our libraries run without a synchronization context. So when they complete a task, <c>PipeTo</c> continues on this
-/// thread, and <c>ReceiveAsync</c> in its actor. Only the user's main code has one, which keeps <c>Task.Yield</c> off the thread pool.
+/// Actors and our libraries run without a synchronization context, because <c>ReceiveAsync</c> must continue in its actor. The user's main
+/// code and timers have one. Work for the thread pool runs at the end of the step that has queued it.
 /// </remarks>
 internal sealed class UserProcess
 {
+    private const int MaxTasksInStep = 1_000_000;
+
     private static readonly TimeSpan s_maxTaskDelay = TimeSpan.FromMicroseconds(200);
     private static readonly Config s_overrides = "akka { loglevel = INFO, coordinated-shutdown.run-by-actor-system-terminate = off }";
     private static readonly BootstrapSetup s_defaultSettings = SimulatedProcess.CreateSetup(s_overrides, Config.Empty);
 
+    private readonly PoolCapture? _pool = PoolCapture.TryCreate();
+    private readonly Queue<Action> _captured = [];
     private readonly LibraryContext _library;
     private readonly MainContext _main;
 
@@ -60,7 +64,19 @@ internal sealed class UserProcess
         return actors.System;
     }
 
-    private void RunStep(Action step) => Run(context: null, step);
+    /// <summary>Runs the user's code within the current step.</summary>
+    public void RunAsMain(Action work) => Run(_main, work);
+
+    private void RunStep(Action step)
+    {
+        _captured.Enqueue(step);
+        for (var count = 0; !Process.IsStopped && _captured.TryDequeue(out var work); count++)
+        {
+            if (count == MaxTasksInStep) Process.Lifetime.Fail(new InvalidOperationException("its tasks never let the time advance"));
+            else if (_pool is null) Run(context: null, work);
+            else _pool.Run(() => Run(context: null, work), _captured);
+        }
+    }
 
     private void Run(SynchronizationContext? context, Action action)
     {
@@ -97,7 +113,7 @@ internal sealed class UserProcess
 
         public override ulong NewId() => process.Host.Random.Next();
 
-        public override void Cancel(CancellationTokenSource source) => process.RunStep(source.Cancel);
+        public override void Cancel(CancellationTokenSource source) => process.Run(context: null, source.Cancel);
 
         public override void Post(SendOrPostCallback d, object? state) => process.RunLater(() => d(state));
     }
