@@ -146,6 +146,21 @@ public sealed class JournalCopyObjectTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
+    public async Task The_snapshot_of_a_state_machine_needs_no_serializer_id()
+    {
+        await using var plugins = Start();
+        var state = new Akka.Persistence.Fsm.PersistentFSM.PersistentFSMSnapshot<Order>("open", new("tea"), null);
+        await plugins.WriteAsync("a", 1, "one");
+        await plugins.SaveAsync("a", 1, state);
+        _old.Run($"update snapshot set serializer_id = null, manifest = '{state.GetType().AssemblyQualifiedName}'");
+
+        await CopyAsync(plugins, _old.Ids, s_quorum);
+
+        plugins.Ids = s_quorum;
+        (await plugins.LoadAsync("a"))!.Snapshot.ShouldBeEquivalentTo(state);
+    }
+
+    [Fact]
     public void The_spare_capacity_of_a_protobuf_message_is_no_difference()
     {
         var roomy = new FieldMask { Paths = { "a" } };

@@ -58,6 +58,11 @@ public sealed class JournalCopy
             {
                 moreIds.Add(id);
             }
+            catch (InvalidDataException e) when (hasSnapshotBytes && e.GetBaseException() is MissingMethodException)
+            {
+                // Akka unwraps the snapshot of a PersistentFSM if its row has no serializer id. The wrapper cannot hold bytes.
+                hasSnapshotBytes = false;
+            }
             finally
             {
                 await bytes.Terminate().ConfigureAwait(false);
