@@ -2,6 +2,7 @@ using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Platform;
+using ActorQuorum.RoleScripting;
 using Akka.Configuration;
 
 namespace ActorQuorum.Cli.Nodes;
@@ -18,13 +19,17 @@ internal static class DeploymentGaps
     public static NodeOptions Excuse(NodeOptions options, List<string> warnings)
     {
         var tls = options.Server.Tls;
-        if (LacksFile(warnings, "server.tls", [("certificate", tls?.Certificate), ("key", tls?.Key), ("authority", tls?.Authority)]))
+        (string, string?)[] certificates = [("certificate", tls?.Certificate), ("key", tls?.Key), ("authority", tls?.Authority)];
+        if (LacksFile(warnings, "server.tls", certificates, ValidateReadable))
             options = options with { Server = options.Server with { Tls = null } };
-        if (LacksFile(warnings, "roles", [("on-leader", options.Roles.OnLeader), ("on-follower", options.Roles.OnFollower)]))
+
+        (string, string?)[] scripts = [("on-leader", options.Roles.OnLeader), ("on-follower", options.Roles.OnFollower)];
+        if (LacksFile(warnings, "roles", scripts, ScriptCheck.ValidateUsable))
             options = options with { Roles = options.Roles with { OnLeader = null, OnFollower = null } };
 
         const string PeerTls = "akka.remote.socket.tls";
-        if (LacksFile(warnings, PeerTls, s_peerFiles.Select(key => (key, (string?)options.Akka.GetString($"{PeerTls}.{key}", null)))))
+        var peerFiles = s_peerFiles.Select(key => (key, (string?)options.Akka.GetString($"{PeerTls}.{key}", null)));
+        if (LacksFile(warnings, PeerTls, peerFiles, ValidateReadable))
         {
             var withoutTls = ConfigurationFactory.ParseString($"{AkkaSection.TlsKey} = off").WithFallback(options.Akka);
             options = options with { Akka = withoutTls, HasInsecurePeers = options.HasInsecurePeers || AkkaSection.HasTls(options.Akka) };
@@ -46,10 +51,30 @@ internal static class DeploymentGaps
         return host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip)) ? null : address;
     }
 
-    private static bool LacksFile(List<string> warnings, string section, IEnumerable<(string Key, string? Path)> files)
+    private static bool LacksFile(
+        List<string> warnings, string section, IEnumerable<(string Key, string? Path)> files, Func<string, string?> validate)
     {
-        var missing = files.Where(file => !string.IsNullOrEmpty(file.Path) && !File.Exists(file.Path)).ToList();
-        warnings.AddRange(missing.Select(file => $"{section}.{file.Key}: {Path.GetFullPath(file.Path!)} does not exist on this machine."));
-        return missing.Count > 0;
+        var before = warnings.Count;
+        foreach (var (key, path) in files)
+        {
+            if (string.IsNullOrEmpty(path)) continue;
+            var problem = File.Exists(path) ? validate(path) : "does not exist on this machine.";
+            if (problem is not null) warnings.Add($"{section}.{key}: {Path.GetFullPath(path)} {problem}");
+        }
+
+        return warnings.Count > before;
+    }
+
+    private static string? ValidateReadable(string path)
+    {
+        try
+        {
+            File.OpenHandle(path).Dispose();
+            return null;
+        }
+        catch (Exception e) when (e is UnauthorizedAccessException or IOException)
+        {
+            return "cannot be read by this user.";
+        }
     }
 }

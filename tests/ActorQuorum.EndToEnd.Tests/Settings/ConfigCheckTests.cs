@@ -59,6 +59,17 @@ public sealed class ConfigCheckTests
     }
 
     [Fact]
+    public async Task A_script_that_this_user_cannot_run_is_a_warning()
+    {
+        await using var cluster = new RealCluster(1);
+        var file = cluster.Nodes[0].ConfigFile.Replace('\\', '/');
+
+        var check = await CliProcess.SucceedAsync("config", "check", "-c", file, "--set", $"roles.on-leader=\"{file}\"");
+
+        check.Errors.ShouldContain("roles.on-leader");
+    }
+
+    [Fact]
     public async Task The_check_works_beside_the_running_node_and_finds_a_port_that_is_named_twice()
     {
         await using var cluster = new RealCluster(1);
