@@ -3,6 +3,7 @@ using ActorQuorum.Client.Streamed;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
@@ -83,9 +84,9 @@ internal sealed class ClientGateway : IStoreGateway
     private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         var (kind, request) = Open(command);
-        await _starts.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return await WriteAsync(command, cancellationToken).ConfigureAwait(false);
+        await _starts.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, Scheduler.Time, cancellationToken)
+            .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        return await WriteAsync(command, cancellationToken).AnyContext();
     }
 
     private Task<CommandResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
@@ -126,7 +127,7 @@ internal sealed class ClientGateway : IStoreGateway
         var first = new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(keys.Start), CountOnly = true };
         try
         {
-            var now = await QueryAsync(Command.Encode(CommandKind.Range, first), Consistency.Linearizable, default).ConfigureAwait(false);
+            var now = await QueryAsync(Command.Encode(CommandKind.Range, first), Consistency.Linearizable, default).AnyContext();
             return QuorumStore.EnsureSuccess(now).Revision;
         }
         catch (QuorumException e) when (e.InnerException is ObjectDisposedException)
@@ -188,7 +189,7 @@ internal sealed class ClientGateway : IStoreGateway
     private async Task<CommandResult> TimeToLiveAsync(
         ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
-        var answer = await SendAsync(s_timeToLive, query, request, cancellationToken).ConfigureAwait(false);
+        var answer = await SendAsync(s_timeToLive, query, request, cancellationToken).AnyContext();
         return LeaseTimeToLiveResponse.Parser.ParseFrom(answer.Payload.Span).TTL < 0 ? NoSuchLease(answer.Revision) : answer;
     }
 
@@ -201,7 +202,7 @@ internal sealed class ClientGateway : IStoreGateway
     {
         try
         {
-            return read(await call.ConfigureAwait(false));
+            return read(await call.AnyContext());
         }
         catch (ObjectDisposedException e)
         {

@@ -1,5 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Telemetry;
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client;
@@ -27,6 +29,11 @@ public sealed class QuorumClient : IDisposable
     /// <param name="options">The settings.</param>
     /// <exception cref="ArgumentException">An address or a certificate is invalid, or there is no address.</exception>
     public QuorumClient(QuorumClientOptions options)
+        : this(options, channels: null)
+    {
+    }
+
+    internal QuorumClient(QuorumClientOptions options, ChannelFactory? channels)
     {
         ArgumentNullException.ThrowIfNull(options);
         string[] addresses = [.. options.Endpoints.SelectMany(EndpointAddress.Split).Select(ParseAddress).Distinct()];
@@ -34,8 +41,9 @@ public sealed class QuorumClient : IDisposable
             throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.RequestTimeout, TimeSpan.Zero, nameof(options));
         var tls = TlsClient.Read(options.AuthorityFile, options.CertificateFile, options.KeyFile, TlsSettingNames.Default);
-        var login = options.User is { } user ? new Login(user, options.Password ?? "", TimeProvider.System) : null;
-        _endpoints = new([.. addresses.Select(address => new Endpoint(address, login, tls))], login is not null, options.PrefersLeader);
+        var login = options.User is { } user ? new Login(user, options.Password ?? "", Scheduler.Time) : null;
+        var endpoints = addresses.Select(address => new Endpoint(address, login, tls, channels: channels));
+        _endpoints = new([.. endpoints], login is not null, options.PrefersLeader);
         var gateway = new TracedGateway(new ClientGateway(_endpoints, options.RequestTimeout), _endpoints);
         (Store, Leases) = (new(gateway), new(gateway));
     }

@@ -4,12 +4,14 @@ using System.Security.Cryptography;
 namespace ActorQuorum.Scheduling;
 
 /// <summary>
-/// Schedules the work of locks, leases and singletons. It uses the thread pool and the system clock, unless a
+/// Schedules the work of the client, locks and singletons. It uses the thread pool and the system clock, unless a
 /// <see cref="SchedulingContext"/> is current. Code that the simulator runs must use these members instead of those that they wrap.
 /// </summary>
 internal static class Scheduler
 {
     public static TimeProvider Time => Context?.Time ?? TimeProvider.System;
+
+    public static DateTime UtcNow => Context?.Time.GetUtcNow().UtcDateTime ?? DateTime.UtcNow;
 
     /// <inheritdoc cref="SchedulingContext.ProcessName"/>
     public static string? ProcessName => Context?.ProcessName;
@@ -27,6 +29,25 @@ internal static class Scheduler
 
     /// <inheritdoc cref="Run(Func{Task})"/>
     public static Task<T> Run<T>(Func<Task<T>> work) => Context is null ? Task.Run(work) : StartLaterAsync(work).Unwrap();
+
+    /// <summary>Starts work that belongs to no caller's trace or log scope.</summary>
+    public static void Detach<T>(Func<T, Task> work, T state)
+    {
+        if (Context is null) ThreadPool.UnsafeQueueUserWorkItem(static job => _ = job.work(job.state), (work, state), preferLocal: false);
+        else _ = Run(() => work(state));
+    }
+
+    /// <summary>Wraps <see cref="ThreadPool.UnsafeQueueUserWorkItem(IThreadPoolWorkItem, bool)"/>.</summary>
+    public static void Queue(IThreadPoolWorkItem work)
+    {
+        if (Context is { } context) context.Post(static work => ((IThreadPoolWorkItem)work!).Execute(), work);
+        else ThreadPool.UnsafeQueueUserWorkItem(work, preferLocal: false);
+    }
+
+    /// <summary>Runs a long computation on a new thread. In the simulator, it takes no time.</summary>
+    public static Task<T> RunOnNewThread<T>(Func<T> work) => Context is null
+        ? Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
+        : Task.FromResult(work());
 
     /// <summary>Blocks until an object is disposed.</summary>
     public static void Dispose(IAsyncDisposable disposable)

@@ -1,5 +1,5 @@
 using ActorQuorum.Cli.Keys;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Bench;
 

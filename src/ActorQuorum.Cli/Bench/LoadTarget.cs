@@ -1,6 +1,7 @@
 using System.Globalization;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Bench;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Cli.Client;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Certificates;
 

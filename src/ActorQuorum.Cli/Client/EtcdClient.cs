@@ -2,6 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Debug.Wire;
 using ActorQuorum.Stores;

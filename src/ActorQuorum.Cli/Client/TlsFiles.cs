@@ -1,5 +1,5 @@
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Client;
 

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using System.Globalization;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Calls;
 
@@ -7,9 +7,9 @@ namespace ActorQuorum.Client.Calls;
 internal readonly record struct Deadline(long StartedAt, TimeSpan Timeout)
 {
     public TimeSpan Remaining =>
-        Timeout - Stopwatch.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
+        Timeout - Scheduler.Time.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
-    public static Deadline After(TimeSpan timeout) => new(Stopwatch.GetTimestamp(), timeout);
+    public static Deadline After(TimeSpan timeout) => new(Scheduler.Time.GetTimestamp(), timeout);
 
     public static string Format(TimeSpan time) =>
         $"{time.TotalSeconds.ToString(time.TotalSeconds < 1 ? "0.###" : "0.#", CultureInfo.InvariantCulture)} s";

@@ -1,21 +1,15 @@
-using System.Net.Sockets;
-using System.Security.Authentication;
 using System.Text;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Grpc.Core;
-using Grpc.Net.Client;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>A gRPC channel to the client address of one node.</summary>
+/// <summary>One address of a cluster, and the meaning of its errors. Behind it can be one node, or a balancer.</summary>
 internal sealed class Endpoint : IDisposable
 {
     public const string NoClusterMessage = "actorquorum: this node is not part of a cluster";
-
-    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-
-    // A node that has completed a TLS handshake is responsive, but may need time to validate the client's certificate.
-    private static readonly TimeSpan TlsConfirmTimeout = TimeSpan.FromSeconds(10);
 
     // A request rejected with one of these messages had no effect. "etcdserver: server stopped" is not listed, because a node can
     // return it after accepting a write.
@@ -33,37 +27,37 @@ internal sealed class Endpoint : IDisposable
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
 
-    private readonly GrpcChannel _channel;
-    private readonly TlsClient? _tls;
-    private readonly TlsSettingNames _names;
-    private readonly int? _maxAnswerBytes;
+    private readonly Dialer _dialer;
+    private readonly Func<IChannel> _openChannel;
+    private readonly IChannel _channel;
     private readonly Lock _gate = new();
-    private GrpcChannel? _watchChannel;
+    private IChannel? _watchChannel;
     private bool _isDisposed;
-    private volatile bool _isConnected;
     private long _failedAt;
 
     /// <summary>If <paramref name="tls"/> is null, TLS is used only for an https:// address.</summary>
-    public Endpoint(string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null, int? maxAnswerBytes = null)
+    public Endpoint(
+        string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null, int? maxAnswerBytes = null,
+        ChannelFactory? channels = null)
     {
-        _names = names ?? TlsSettingNames.Default;
         Address = address;
         Login = login;
-        _tls = tls ?? (EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(_names) : null);
-        Url = new((_tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address));
-        _maxAnswerBytes = maxAnswerBytes;
-        _channel = OpenChannel();
-        Calls = _channel.CreateCallInvoker();
+        names ??= TlsSettingNames.Default;
+        tls ??= EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(names) : null;
+        _dialer = new(new((tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address)), tls, names);
+        TokenSource? tokens = login is null ? null : GetTokenAsync;
+        _openChannel = () => channels?.Invoke(address, tokens) ?? new HttpChannel(_dialer, tokens, maxAnswerBytes);
+        _channel = _openChannel();
     }
 
-    public Uri Url { get; }
+    public Uri Url => _dialer.Url;
 
     public string Address { get; }
 
     public Login? Login { get; }
 
     /// <summary>When the client's certificate expires, if there is one.</summary>
-    public DateTime? CertificateEnd => _tls?.CertificateEnd;
+    public DateTime? CertificateEnd => _dialer.Tls?.CertificateEnd;
 
     /// <summary>When the node last failed to answer; 0 if it has answered since.</summary>
     public long FailedAt
@@ -72,7 +66,7 @@ internal sealed class Endpoint : IDisposable
         set => Volatile.Write(ref _failedAt, value);
     }
 
-    public CallInvoker Calls { get; }
+    public CallInvoker Calls => _channel.Calls;
 
     /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
     public CallInvoker WatchCalls
@@ -82,7 +76,7 @@ internal sealed class Endpoint : IDisposable
             lock (_gate)
             {
                 ObjectDisposedException.ThrowIf(_isDisposed, this);
-                return (_watchChannel ??= OpenChannel()).CreateCallInvoker();
+                return (_watchChannel ??= _openChannel()).Calls;
             }
         }
     }
@@ -94,12 +88,12 @@ internal sealed class Endpoint : IDisposable
         var logins = Login?.Count ?? 0;
         try
         {
-            using var call = start(this, new CallOptions(deadline: DateTime.UtcNow + timeout, cancellationToken: cancellationToken));
-            return await call.ConfigureAwait(false);
+            using var call = start(this, new CallOptions(deadline: Scheduler.UtcNow + timeout, cancellationToken: cancellationToken));
+            return await call.ResponseAsync.AnyContext();
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
-            throw _isConnected
+            throw _channel.HasEverConnected
                 ? CreateException(CallFailure.AnswerLost, $"no answer in {Deadline.Format(timeout)}", e)
                 : CreateException(CallFailure.NotSent, $"no connection in {Deadline.Format(timeout)}", e);
         }
@@ -119,7 +113,7 @@ internal sealed class Endpoint : IDisposable
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
-            return await call.ConfigureAwait(false);
+            return await call.ResponseAsync.AnyContext();
         }
         catch (RpcException e)
         {
@@ -138,8 +132,8 @@ internal sealed class Endpoint : IDisposable
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
-            while (await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false))
-                await handle(call.ResponseStream.Current).ConfigureAwait(false);
+            while (await call.ResponseStream.MoveNext(cancellationToken).AnyContext())
+                await handle(call.ResponseStream.Current).AnyContext();
         }
         catch (RpcException e)
         {
@@ -182,28 +176,10 @@ internal sealed class Endpoint : IDisposable
         _ => CreateException(CallFailure.Refused, GetMessage(e), e),
     };
 
-    private GrpcChannel OpenChannel()
-    {
-        var sockets = new SocketsHttpHandler
-        {
-            ConnectCallback = ConnectAsync, UseProxy = false,
-            PlaintextStreamFilter = (context, _) => new(new ConfirmedStream(
-                context.PlaintextStream, _tls is null ? ConnectTimeout : TlsConfirmTimeout,
-                cause => new NotConnectedException(
-                    _tls is null ? $"it has just stopped, or {RefusalText}" : RefusalText, cause, isTlsError: true))),
-
-            // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
-            KeepAlivePingDelay = TimeSpan.FromSeconds(5), KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
-        };
-        return GrpcChannel.ForAddress(Url, new GrpcChannelOptions
-        {
-            HttpHandler = Login is null ? sockets : new LoginHandler(Login, () => Calls, sockets),
-            DisposeHttpClient = true,
-
-            // No limit by default: by the time a large response arrives, the server has already executed the request.
-            MaxReceiveMessageSize = _maxAnswerBytes,
-        });
-    }
+    private ValueTask<string?> GetTokenAsync(string method, bool isProbe, CancellationToken cancellationToken) =>
+        !Login.IsNeededFor(method) ? default
+        : isProbe ? new(Login!.Token)
+        : Login!.GetTokenAsync(Calls, cancellationToken);
 
     /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>
     private CallFailedException TranslateLoginFailure(RpcException e) => TranslateException(e) switch
@@ -215,50 +191,15 @@ internal sealed class Endpoint : IDisposable
     private CallFailedException CreateException(CallFailure failure, string message, RpcException e) =>
         new(failure, message, e) { Address = Address };
 
-    private string RefusalText => _tls switch
-    {
-        null => $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {_names.Authority}",
-        { HasCertificate: true } => $"it closed the connection. It may have rejected {_names.Certificate}: see the node's log",
-        _ => $"it closed the connection. If it requires a client certificate, specify {_names.Certificate} and {_names.Key}",
-    };
-
-    /// <summary>Connects with its own timeout, so that a host that drops packets does not use up the time for all endpoints.</summary>
-    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
-    {
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        try
-        {
-            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            timeout.CancelAfter(ConnectTimeout);
-            await socket.ConnectAsync(context.DnsEndPoint, timeout.Token).ConfigureAwait(false);
-            Stream stream = new NetworkStream(socket, ownsSocket: true);
-            if (_tls is not null) stream = await _tls.HandshakeAsync(stream, context.DnsEndPoint.Host, timeout.Token).ConfigureAwait(false);
-            _isConnected = true;
-            return stream;
-        }
-        catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
-        {
-            socket.Dispose();
-            throw new NotConnectedException(
-                e is OperationCanceledException ? $"no connection in {ConnectTimeout.TotalSeconds:0.#} s" : e.Message.TrimEnd('.'), e,
-                isTlsError: e.InnerException is AuthenticationException);
-        }
-    }
-
     /// <summary>Returns why there was no usable connection, or null if the request may have been sent.</summary>
     private NotConnectedException? FindConnectFailure(Exception? e)
     {
         for (; e is not null; e = e.InnerException)
         {
             if (e is NotConnectedException found) return found;
-            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }) return new(RefusalText, e, isTlsError: true);
+            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }) return new(_dialer.RefusalText, e, isTlsError: true);
         }
 
         return null;
-    }
-
-    private sealed class NotConnectedException(string message, Exception? cause, bool isTlsError) : IOException(message, cause)
-    {
-        public bool IsTlsError => isTlsError;
     }
 }

@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -40,7 +40,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     public Endpoint Current => _lastUsed ?? endpoints[0];
 
     /// <summary>The endpoint for the next request, if one has answered so recently that it needs no probe.</summary>
-    public Endpoint? Responsive => Stopwatch.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _preferred : null;
+    public Endpoint? Responsive => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _preferred : null;
 
     /// <summary>Why all endpoints have failed a request, unless one has answered since.</summary>
     public CallFailedException? LastFailure { get; private set; }
@@ -66,14 +66,14 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     {
         var request = new Request<T>(start, isWrite, needsLeader, Deadline.After(timeout), cancellationToken);
         var recentlyUsed = first ?? Responsive;
-        if (recentlyUsed is null) return await TryInOrderAsync(request, tried: null, failed: null).ConfigureAwait(false);
+        if (recentlyUsed is null) return await TryInOrderAsync(request, tried: null, failed: null).AnyContext();
         try
         {
-            return await SendAsync(recentlyUsed, request).ConfigureAwait(false);
+            return await SendAsync(recentlyUsed, request).AnyContext();
         }
         catch (CallFailedException e) when (CanTryAnother(e.Failure, isWrite))
         {
-            return await TryInOrderAsync(request, recentlyUsed, e).ConfigureAwait(false);
+            return await TryInOrderAsync(request, recentlyUsed, e).AnyContext();
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
                     if (refusal is not null || TriesOnce) break;
                     rounds ??= new(request.Deadline.StartedAt, request.Deadline.Timeout);
                     var all = LastFailure = CallFailedException.Combine(failures);
-                    if (!await rounds.WaitAsync(all, cancellationToken).ConfigureAwait(false)) break;
+                    if (!await rounds.WaitAsync(all, cancellationToken).AnyContext()) break;
                     (next, late, useLongTimeout, isLastPass) = (new(InOrder()), null, false, false);
                     (earlier, failures) = (failures, []);
                 }
@@ -116,7 +116,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             }
 
             if (!isLastPass
-                && await ProbeAsync(endpoint, request.Deadline.Remaining, useLongTimeout, cancellationToken).ConfigureAwait(false)
+                && await ProbeAsync(endpoint, request.Deadline.Remaining, useLongTimeout, cancellationToken).AnyContext()
                     is (var result, var failure)
                 && result != ProbeResult.Ready)
             {
@@ -129,7 +129,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
 
             try
             {
-                return await SendAsync(endpoint, request).ConfigureAwait(false);
+                return await SendAsync(endpoint, request).AnyContext();
             }
             catch (CallFailedException e) when (CanTryAnother(e.Failure, request.IsWrite))
             {
@@ -149,7 +149,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             try
             {
                 var answer = await endpoint.CallAsync(request.Start, request.Deadline.Remaining, request.CancellationToken)
-                    .ConfigureAwait(false);
+                    .AnyContext();
                 OnAnswered(endpoint, request.NeedsLeader);
                 return answer;
             }
@@ -175,15 +175,15 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     /// <summary>Whether a node is not ready for requests, while another one is.</summary>
     public async Task<bool> HasBetterThanAsync(Endpoint endpoint, TimeSpan timeLeft)
     {
-        if (await IsReadyAsync(endpoint).ConfigureAwait(false)) return false;
-        var others = await Task.WhenAll(endpoints.Where(other => other != endpoint).Select(IsReadyAsync)).ConfigureAwait(false);
+        if (await IsReadyAsync(endpoint).AnyContext()) return false;
+        var others = await Task.WhenAll(endpoints.Where(other => other != endpoint).Select(IsReadyAsync)).AnyContext();
         return others.Contains(true);
 
         async Task<bool> IsReadyAsync(Endpoint node)
         {
             try
             {
-                return (await ProbeAsync(node, timeLeft, useLongTimeout: false, default).ConfigureAwait(false)).Result == ProbeResult.Ready;
+                return (await ProbeAsync(node, timeLeft, useLongTimeout: false, default).AnyContext()).Result == ProbeResult.Ready;
             }
             catch (ObjectDisposedException)
             {
@@ -197,7 +197,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     {
         try
         {
-            await GetStatusAsync(endpoint, timeLeft, useLongTimeout: false, cancellationToken).ConfigureAwait(false);
+            await GetStatusAsync(endpoint, timeLeft, useLongTimeout: false, cancellationToken).AnyContext();
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint or CallFailure.NotTaken)
         {
@@ -215,7 +215,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     {
         endpoint.FailedAt = 0;
         LastFailure = null;
-        Volatile.Write(ref _answeredAt, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _answeredAt, Scheduler.Time.GetTimestamp());
         _lastUsed = endpoint;
         _preferred = _leaders?.Leader ?? endpoint;
         if (needsLeader) _leaders?.OnAnswered(endpoint);
@@ -224,7 +224,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     /// <summary>Moves an endpoint that failed to the end of the order.</summary>
     private void Demote(Endpoint endpoint)
     {
-        endpoint.FailedAt = Stopwatch.GetTimestamp();
+        endpoint.FailedAt = Scheduler.Time.GetTimestamp();
         _leaders?.OnFailed(endpoint);
         if (_preferred == endpoint) _preferred = null;
     }
@@ -244,7 +244,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         if (endpoints.Count == 1) return (ProbeResult.Ready, null);
         try
         {
-            var status = await GetStatusAsync(endpoint, timeLeft, useLongTimeout, cancellationToken).ConfigureAwait(false);
+            var status = await GetStatusAsync(endpoint, timeLeft, useLongTimeout, cancellationToken).AnyContext();
             return (status.Leader == 0 || status.Errors.Any(EtcdErrors.IsStarting) ? ProbeResult.Leaderless : ProbeResult.Ready, null);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)

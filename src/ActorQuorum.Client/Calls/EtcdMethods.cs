@@ -1,5 +1,6 @@
 using System.Buffers;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -74,15 +75,15 @@ internal static class EtcdMethods
         {
             try
             {
-                await stream.RequestStream.WriteAsync(new() { ID = id }).ConfigureAwait(false);
-                await stream.RequestStream.CompleteAsync().ConfigureAwait(false);
+                await stream.RequestStream.WriteAsync(new() { ID = id }).AnyContext();
+                await stream.RequestStream.CompleteAsync().AnyContext();
             }
             catch (Exception e) when (e is IOException or InvalidOperationException)
             {
                 // The connection failed. Reading the response reports the cause.
             }
 
-            return await stream.ResponseStream.MoveNext(default).ConfigureAwait(false)
+            return await stream.ResponseStream.MoveNext(default).AnyContext()
                 ? stream.ResponseStream.Current
                 : throw new RpcException(new Status(StatusCode.Unavailable, "the node closed the stream without an answer"));
         }

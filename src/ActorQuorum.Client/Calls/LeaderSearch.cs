@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Calls;
 
@@ -28,9 +28,9 @@ internal sealed class LeaderSearch(IReadOnlyList<Endpoint> endpoints)
         // The leader may be out of this client's reach, so only the first searches follow quickly.
         var period = Leader is null && _fruitlessSearches < 3 ? s_periodWithoutLeader : s_period;
         var searchedAt = Volatile.Read(ref _searchedAt);
-        if (searchedAt != 0 && Stopwatch.GetElapsedTime(searchedAt) < period) return;
+        if (searchedAt != 0 && Scheduler.Time.GetElapsedTime(searchedAt) < period) return;
         if (Interlocked.Exchange(ref _isSearching, true)) return;
-        ThreadPool.UnsafeQueueUserWorkItem(first => _ = SearchAsync(first), endpoint, preferLocal: false);
+        Scheduler.Detach(SearchAsync, endpoint);
     }
 
     public void OnFailed(Endpoint endpoint) => Interlocked.CompareExchange(ref _leader, null, endpoint);
@@ -41,7 +41,7 @@ internal sealed class LeaderSearch(IReadOnlyList<Endpoint> endpoints)
         {
             var status = await endpoint.CallAsync(
                 static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Status, null, options, new StatusRequest()), s_timeout)
-                .ConfigureAwait(false);
+                .AnyContext();
             return status.Leader != 0 && status.Leader == status.Header?.MemberId && !status.Errors.Any(EtcdErrors.IsStarting);
         }
         catch (Exception e) when (e is CallFailedException or ObjectDisposedException)
@@ -55,14 +55,14 @@ internal sealed class LeaderSearch(IReadOnlyList<Endpoint> endpoints)
         Endpoint? found = null;
         foreach (var endpoint in endpoints.OrderBy(endpoint => endpoint == first ? -1 : endpoint.FailedAt))
         {
-            if (!await IsLeaderAsync(endpoint).ConfigureAwait(false)) continue;
+            if (!await IsLeaderAsync(endpoint).AnyContext()) continue;
             found = endpoint;
             break;
         }
 
         _fruitlessSearches = found is null ? _fruitlessSearches + 1 : 0;
         Volatile.Write(ref _leader, found);
-        Volatile.Write(ref _searchedAt, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _searchedAt, Scheduler.Time.GetTimestamp());
         Volatile.Write(ref _isSearching, false);
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -30,10 +31,14 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     private IssuedToken? Valid => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
 
-    /// <summary>Whether an error means that the request had no effect, and that the client must log in again.</summary>
     /// <summary>Returns the same user without a token, for another cluster.</summary>
     public Login Copy() => new(name, password, time);
 
+    /// <summary>A health check needs no login, and must work on a node that cannot log anyone in.</summary>
+    public static bool IsNeededFor(string method) =>
+        method != EtcdMethods.Authenticate.FullName && method != "/grpc.health.v1.Health/Check";
+
+    /// <summary>Whether an error means that the request had no effect, and that the client must log in again.</summary>
     public static bool IsRejection(string error) =>
         error is EtcdErrors.BadToken or EtcdErrors.OldCredentials or EtcdErrors.NoUser;
 
@@ -46,7 +51,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         {
             if (Valid is { } fresh) return new(fresh.Text);
             if (!_pending.TryGetValue(calls, out var login))
-                _pending[calls] = login = Task.Run(() => LogInAsync(calls), CancellationToken.None);
+                _pending[calls] = login = Scheduler.Run(() => LogInAsync(calls));
             return new(login.WaitAsync(cancellationToken));
         }
     }
@@ -68,7 +73,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         Activity.Current = null;
         try
         {
-            var token = await AuthenticateAsync(calls).ConfigureAwait(false);
+            var token = await AuthenticateAsync(calls).AnyContext();
             lock (_gate)
             {
                 _issued = new(token, time.GetTimestamp());
@@ -88,8 +93,8 @@ internal sealed class Login(string name, string password, TimeProvider time)
         try
         {
             var request = new AuthenticateRequest { Name = name, Password = password };
-            using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, new(deadline: DateTime.UtcNow + s_timeout), request);
-            return (await call.ConfigureAwait(false)).Token;
+            using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, new(deadline: Scheduler.UtcNow + s_timeout), request);
+            return (await call.ResponseAsync.AnyContext()).Token;
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
         {
@@ -107,20 +112,3 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
 /// <summary>Marks a call that was never sent, because its login failed for a temporary reason.</summary>
 internal sealed class LoginInterruptedException(RpcException cause) : Exception(cause.Status.Detail, cause);
-
-/// <summary>Logs in before the first call to an endpoint, and adds the token to each call.</summary>
-internal sealed class LoginHandler(Login login, Func<CallInvoker> getCalls, HttpMessageHandler inner) : DelegatingHandler(inner)
-{
-    private static readonly string s_loginPath = EtcdMethods.Authenticate.FullName;
-
-    // A health check needs no login, and must work on a node that cannot log anyone in.
-    private const string HealthPath = "/grpc.health.v1.Health/Check";
-
-    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-    {
-        if (request.RequestUri!.AbsolutePath is not HealthPath and var path && path != s_loginPath
-            && await login.GetTokenAsync(getCalls(), cancellationToken).ConfigureAwait(false) is { } token)
-            request.Headers.TryAddWithoutValidation("authorization", token);
-        return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-    }
-}

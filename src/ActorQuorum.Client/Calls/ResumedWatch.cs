@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Grpc.Core;
 
@@ -30,7 +31,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
             string reason;
             var isStarted = false;
             while (((response, reason) = await NextAsync(endpoint, call, isStarted ? null : request, cancellationToken)
-                .ConfigureAwait(false)).response is not null)
+                .AnyContext()).response is not null)
             {
                 (isStarted, sinceLost) = (true, null);
                 if (response!.Canceled)
@@ -56,7 +57,7 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 throw new CallFailedException(
                     CallFailure.NoQuorum,
                     $"no node can resume the watch at revision {request.StartRevision}; last error: {endpoint.Address}: {reason}.");
-            await Task.Delay(WatchProtocol.RetryDelay, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(WatchProtocol.RetryDelay, Scheduler.Time, cancellationToken).AnyContext();
         }
     }
 
@@ -68,8 +69,8 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         try
         {
             if (create is not null)
-                await call.RequestStream.WriteAsync(new() { CreateRequest = create }, cancellationToken).ConfigureAwait(false);
-            return await call.ResponseStream.MoveNext(cancellationToken).ConfigureAwait(false)
+                await call.RequestStream.WriteAsync(new() { CreateRequest = create }, cancellationToken).AnyContext();
+            return await call.ResponseStream.MoveNext(cancellationToken).AnyContext()
                 ? (call.ResponseStream.Current, "")
                 : (null, "the node ended the watch");
         }

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -46,12 +46,12 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         for (; ; begun = default)
         {
             using var write = begun.Number
-                ?? (Session ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).ConfigureAwait(false))?.Begin();
+                ?? (Session ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).AnyContext())?.Begin();
             if (write is null)
             {
                 // Such a server would ignore the key.
                 if (!key.IsEmpty || isNewMethod) throw UpgradeNeeded();
-                return await endpoints.CallAsync(start, isWrite: true, deadline.Remaining, cancellationToken).ConfigureAwait(false);
+                return await endpoints.CallAsync(start, isWrite: true, deadline.Remaining, cancellationToken).AnyContext();
             }
 
             var metadata = new Metadata { { WriteEnvelope.NumberHeader, write.Bytes } };
@@ -60,7 +60,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             {
                 return await RepeatAsync(
                     (node, options) => start(node, options.WithHeaders(metadata)), deadline, isNewMethod, begun.Node, cancellationToken)
-                    .ConfigureAwait(false);
+                    .AnyContext();
             }
             catch (CallFailedException e) when (e is { Failure: CallFailure.NotTaken, Message: EtcdErrors.SessionExpired })
             {
@@ -101,7 +101,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             try
             {
                 return await endpoints.CallWatchedAsync(start, isWrite: true, needsLeader: true, deadline, first, cancellationToken)
-                    .ConfigureAwait(false);
+                    .AnyContext();
             }
             catch (ObjectDisposedException) when (unanswered is not null)
             {
@@ -134,7 +134,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             }
 
             first = null;
-            await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(pause, Scheduler.Time, cancellationToken).AnyContext();
         }
     }
 
@@ -142,12 +142,12 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
     private async Task<WriteSession?> OpenAsync(bool trustsRefusal, Deadline deadline, CancellationToken cancellationToken)
     {
         var refusedAt = Volatile.Read(ref _refusedAt);
-        if (trustsRefusal && refusedAt != 0 && Stopwatch.GetElapsedTime(refusedAt) < s_askAgainAfter) return null;
+        if (trustsRefusal && refusedAt != 0 && Scheduler.Time.GetElapsedTime(refusedAt) < s_askAgainAfter) return null;
         try
         {
             var opened = await endpoints.CallAsync(
                 static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.OpenSession, null, options, new OpenSessionRequest()),
-                isWrite: false, deadline.Remaining, cancellationToken).ConfigureAwait(false);
+                isWrite: false, deadline.Remaining, cancellationToken).AnyContext();
 
             // Concurrent callers share the session of the first one.
             if (opened.Since > 0 && new WriteSession(opened.Since) is var session)
@@ -158,7 +158,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             // The server is etcd, or an older release.
         }
 
-        Volatile.Write(ref _refusedAt, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
         return null;
     }
 }

@@ -1,9 +1,9 @@
-using System.Diagnostics;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>Decides whether a request that no endpoint has accepted is offered to all of them again, and when.</summary>
-/// <param name="startedAt">When the first round began, as a timestamp of <see cref="Stopwatch"/>.</param>
+/// <param name="startedAt">When the first round began, as a timestamp of <see cref="Scheduler.Time"/>.</param>
 /// <param name="timeout">The total timeout of all rounds.</param>
 internal sealed class RetryRounds(long startedAt, TimeSpan timeout)
 {
@@ -25,11 +25,11 @@ internal sealed class RetryRounds(long startedAt, TimeSpan timeout)
 
         // A round that the deadline cuts short would hide the cause, and could leave the outcome of a write unknown. The first round is
         // no measure for failed connections, because it includes the start of the client.
-        var elapsed = Stopwatch.GetElapsedTime(startedAt);
+        var elapsed = Scheduler.Time.GetElapsedTime(startedAt);
         var expected = _previous is null && failure.IsUnreachable ? TimeSpan.Zero : 1.25 * (elapsed - _roundStart);
         if (elapsed + _pause + expected + s_minRound > timeout) return false;
-        await Task.Delay(_pause, cancellationToken).ConfigureAwait(false);
-        _roundStart = Stopwatch.GetElapsedTime(startedAt);
+        await Task.Delay(_pause, Scheduler.Time, cancellationToken).AnyContext();
+        _roundStart = Scheduler.Time.GetElapsedTime(startedAt);
         (_previous, _pause) = (failure, TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, s_maxPause.Ticks)));
         return _roundStart + (s_minRound / 2) <= timeout;
     }

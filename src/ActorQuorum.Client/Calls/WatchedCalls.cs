@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -29,16 +30,16 @@ internal static class WatchedCalls
                 (node, options) => start(used = node, options), isWrite, needsLeader, deadline.Remaining, first, abandon.Token);
             while (!call.IsCompleted)
             {
-                await ((Task)call).WaitAsync(s_checkPeriod, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ((Task)call).WaitAsync(s_checkPeriod, Scheduler.Time, CancellationToken.None).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
                 if (call.IsCompleted || used is not { } node) continue;
                 var check = endpoints.HasBetterThanAsync(node, deadline.Remaining);
-                if (await Task.WhenAny(call, check).ConfigureAwait(false) == check && await check.ConfigureAwait(false))
-                    await abandon.CancelAsync().ConfigureAwait(false);
+                if (await Task.WhenAny(call, check).AnyContext() == check && await check.AnyContext())
+                    await abandon.SignalAsync().AnyContext();
             }
 
             try
             {
-                return await call.ConfigureAwait(false);
+                return await call.AnyContext();
             }
             catch (OperationCanceledException e)
             {

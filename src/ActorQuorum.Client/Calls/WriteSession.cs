@@ -1,5 +1,5 @@
-using System.Security.Cryptography;
 using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Calls;
 
@@ -7,7 +7,7 @@ namespace ActorQuorum.Client.Calls;
 /// <param name="since">A log index that was committed before the first write.</param>
 internal sealed class WriteSession(long since)
 {
-    private readonly long _id = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long)));
+    private readonly long _id = (long)Scheduler.NewId();
     private readonly Lock _gate = new();
     private readonly LinkedList<long> _unfinished = new();
     private long _nextNumber;

@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -11,9 +12,7 @@ namespace ActorQuorum.Client.Streamed;
 /// together, because a message costs much more than a call. No call waits for a timer.
 /// </summary>
 /// <param name="maxIdleTime">The stream closes after a period of this length without a new call.</param>
-#pragma warning disable CA1001 // RunAsync disposes the timer.
 internal sealed class CallStream(TimeSpan maxIdleTime)
-#pragma warning restore CA1001
 {
     public const int MaxRequestBytes = 16 << 10;
 
@@ -33,11 +32,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private readonly Dictionary<long, OpenCall> _open = [];
     private readonly Queue<OpenCall> _unsent = [];
     private readonly List<long> _cancelled = [];
-    private readonly long _openedAtMs = Environment.TickCount64;
-    private Timer? _timer;
+    private readonly long _openedAt = Scheduler.Time.GetTimestamp();
+    private ITimer? _timer;
     private TaskCompletionSource? _news;
     private DateTime _checkAt;
-    private DateTime _lastCallAt = DateTime.UtcNow;
+    private DateTime _lastCallAt = Scheduler.UtcNow;
     private long _lastId;
     private long _lastSentId;
 
@@ -64,13 +63,13 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         try
         {
             using var stream = calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
-            using var timer = _timer = new(_ => Check());
-            if (!await stream.ResponseStream.MoveNext().ConfigureAwait(false)) return false;
-            lock (_gate) CheckAt(DateTime.UtcNow + maxIdleTime);
+            using var timer = _timer = Scheduler.Time.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            if (!await stream.ResponseStream.MoveNext().AnyContext()) return false;
+            lock (_gate) CheckAt(Scheduler.UtcNow + maxIdleTime);
             _isReady = true;
             _ = SendAsync(stream.RequestStream);
             do Receive(stream.ResponseStream.Current);
-            while (await stream.ResponseStream.MoveNext().ConfigureAwait(false));
+            while (await stream.ResponseStream.MoveNext().AnyContext());
         }
         catch (Exception e) when (e is RpcException or ObjectDisposedException or InvalidOperationException)
         {
@@ -88,7 +87,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     public OpenCall? TryStart(CommandKind kind, ByteString request, ByteString number, TimeSpan timeout, CancellationToken token)
     {
         if (!_isReady || token.IsCancellationRequested) return null;
-        var now = DateTime.UtcNow;
+        var now = Scheduler.UtcNow;
         var call = new OpenCall(this, new() { Kind = (int)kind, Request = request, Number = number }, now, now + timeout);
         lock (_gate)
         {
@@ -138,8 +137,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     {
         try
         {
-            while (await TakeBatchAsync().ConfigureAwait(false) is { } batch) await requests.WriteAsync(batch).ConfigureAwait(false);
-            await requests.CompleteAsync().ConfigureAwait(false);
+            while (await TakeBatchAsync().AnyContext() is { } batch) await requests.WriteAsync(batch).AnyContext();
+            await requests.CompleteAsync().AnyContext();
         }
         catch (Exception e) when (e is RpcException or IOException or InvalidOperationException or OperationCanceledException)
         {
@@ -157,11 +156,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             {
                 if (ShouldSend) return FillBatch();
                 if (_isClosing && _open.Count == 0) return null;
-                _news = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                _news = new(Scheduler.ContinueLater);
                 news = _news.Task;
             }
 
-            await news.ConfigureAwait(false);
+            await news.AnyContext();
         }
     }
 
@@ -169,7 +168,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     {
         var batch = new CallBatch { Cancelled = { _cancelled } };
         _cancelled.Clear();
-        var now = DateTime.UtcNow;
+        var now = Scheduler.UtcNow;
         for (var sizeBytes = 0; sizeBytes < FullMessageBytes && _unsent.TryDequeue(out var call);)
         {
             if (call.Deadline <= now) call.End(answer: null, new(new(StatusCode.DeadlineExceeded, "")));
@@ -235,7 +234,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     {
         lock (_gate)
         {
-            var now = DateTime.UtcNow;
+            var now = Scheduler.UtcNow;
             var next = now + maxIdleTime;
             foreach (var call in _open.Values)
             {
@@ -246,7 +245,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             }
 
             var isIdle = _open.Count == 0 && now - _lastCallAt >= maxIdleTime;
-            if (isIdle || Environment.TickCount64 - _openedAtMs >= s_maxAge.TotalMilliseconds)
+            if (isIdle || Scheduler.Time.GetElapsedTime(_openedAt) >= s_maxAge)
             {
                 // The stream takes no more calls, and ends when the open ones have their answers.
                 _isClosing = true;
@@ -260,8 +259,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private void CheckAt(DateTime time)
     {
         _checkAt = time;
-        var milliseconds = Math.Clamp(Math.Ceiling((time - DateTime.UtcNow).TotalMilliseconds), 1, maxIdleTime.TotalMilliseconds);
-        _timer?.Change((int)milliseconds, Timeout.Infinite);
+        var milliseconds = Math.Clamp(Math.Ceiling((time - Scheduler.UtcNow).TotalMilliseconds), 1, maxIdleTime.TotalMilliseconds);
+        _timer?.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
     }
 
     private void Notify()

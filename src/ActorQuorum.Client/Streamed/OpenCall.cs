@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -35,14 +36,14 @@ internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime
     public async Task<ByteString?> WaitForEndAsync(CancellationToken cancellationToken)
     {
         using var registration = CancelWith(cancellationToken);
-        await Task.ConfigureAwait(false);
-        if (_lateEnd is { } end) await end.Task.ConfigureAwait(false);
+        await Task.AnyContext();
+        if (_lateEnd is { } end) await end.Task.AnyContext();
         return _error is null ? _answer : throw _error;
     }
 
     public void MarkLate()
     {
-        _lateEnd = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _lateEnd = new(Scheduler.ContinueLater);
         Resume();
     }
 
@@ -67,7 +68,7 @@ internal sealed class OpenCall(CallStream stream, StreamedCall message, DateTime
     private void Resume()
     {
         stream.OnCallerWoken();
-        ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        Scheduler.Queue(this);
     }
 
     private void Cancel() => stream.GiveUp(this, Status.DefaultCancelled);

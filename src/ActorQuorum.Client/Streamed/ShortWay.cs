@@ -1,5 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -26,7 +27,7 @@ internal sealed class ShortWay(EndpointGroup endpoints)
         var begun = node is null ? null : _calls[node].TryStream(read, ByteString.Empty, timeout, cancellationToken);
         if (begun is not null)
         {
-            using (begun.CancelWith(cancellationToken)) await begun.Task.ConfigureAwait(false);
+            using (begun.CancelWith(cancellationToken)) await begun.Task.AnyContext();
             if (begun.Answer is { } answer)
             {
                 endpoints.OnAnswered(node!, needsLeader);
@@ -36,7 +37,7 @@ internal sealed class ShortWay(EndpointGroup endpoints)
 
         var first = begun is null ? null : node;
         return await endpoints.CallWatchedAsync(Continue(read, begun), isWrite: false, needsLeader, deadline, first, cancellationToken)
-            .ConfigureAwait(false);
+            .AnyContext();
     }
 
     /// <inheritdoc cref="RetriedWrites.CallAsync"/>
@@ -53,7 +54,7 @@ internal sealed class ShortWay(EndpointGroup endpoints)
             : _calls[node!].TryStream(write, UnsafeByteOperations.UnsafeWrap(number.Bytes), timeout, cancellationToken);
         if (begun is not null)
         {
-            using (begun.CancelWith(cancellationToken)) await begun.Task.ConfigureAwait(false);
+            using (begun.CancelWith(cancellationToken)) await begun.Task.AnyContext();
             if (begun.Answer is { } answer)
             {
                 endpoints.OnAnswered(node!, needsLeader: true);
@@ -63,7 +64,7 @@ internal sealed class ShortWay(EndpointGroup endpoints)
 
         var start = new WriteStart(number, begun is null ? null : node);
         return await _writes.CallAsync(Continue(write, begun, key.IsEmpty), key, deadline, isNewMethod, start, cancellationToken)
-            .ConfigureAwait(false);
+            .AnyContext();
     }
 
     /// <summary>Returns a function that starts unary calls. Its first use awaits <paramref name="begun"/> instead, if set.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -72,7 +73,7 @@ internal sealed class SmallCalls(CallInvoker calls)
     {
         if (begun is not null)
         {
-            if (await begun.WaitForEndAsync(options.CancellationToken).ConfigureAwait(false) is { } answer) return answer;
+            if (await begun.WaitForEndAsync(options.CancellationToken).AnyContext() is { } answer) return answer;
             if (raw.Kind == CommandKind.Range) Volatile.Write(ref _readsToSkip, ReadsAfterDecline);
         }
 
@@ -80,7 +81,7 @@ internal sealed class SmallCalls(CallInvoker calls)
         try
         {
             using var call = calls.AsyncUnaryCall(raw.Method, null, options, raw.Request);
-            return await call.ConfigureAwait(false);
+            return await call.ResponseAsync.AnyContext();
         }
         finally
         {
@@ -92,16 +93,16 @@ internal sealed class SmallCalls(CallInvoker calls)
     {
         var current = Volatile.Read(ref _stream);
         var refusedAt = Volatile.Read(ref _refusedAt);
-        if (current is { IsClosing: false } || (refusedAt != 0 && Stopwatch.GetElapsedTime(refusedAt) < s_askAgainAfter)) return;
+        if (current is { IsClosing: false } || (refusedAt != 0 && Scheduler.Time.GetElapsedTime(refusedAt) < s_askAgainAfter)) return;
         var stream = new CallStream(s_maxIdleTime);
         if (Interlocked.CompareExchange(ref _stream, stream, current) != current) return;
 
         // The stream belongs to no caller's trace.
-        ThreadPool.UnsafeQueueUserWorkItem(opened => _ = RunAsync(opened), stream, preferLocal: false);
+        Scheduler.Detach(RunAsync, stream);
     }
 
     private async Task RunAsync(CallStream stream)
     {
-        if (!await stream.RunAsync(calls).ConfigureAwait(false)) Volatile.Write(ref _refusedAt, Stopwatch.GetTimestamp());
+        if (!await stream.RunAsync(calls).AnyContext()) Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Grpc.Core;
 
@@ -62,7 +63,7 @@ internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints
             var sending = consistency is { } level
                 ? inner.QueryAsync(request, level, cancellation)
                 : inner.ProposeAsync(request, cancellation);
-            var result = await sending.ConfigureAwait(false);
+            var result = await sending.AnyContext();
             if (result.IsSuccess) return result;
             var status = ((StatusCode)result.Code).ToString();
             tags.Add("db.response.status_code", status);

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Watches;
 
@@ -71,7 +72,7 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     }
 
     /// <summary>Completes at the next response or failure. The reader never continues on the stream's thread.</summary>
-    public Task WaitAsync() => (_reader = new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+    public Task WaitAsync() => (_reader = new(Scheduler.ContinueLater)).Task;
 
     private void WakeReader()
     {

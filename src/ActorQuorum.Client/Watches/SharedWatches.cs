@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client.Watches;
@@ -27,7 +28,7 @@ internal sealed class SharedWatches(EndpointGroup endpoints, StartRevisions star
             throw new QuorumException(QuorumError.TooLarge, $"the keys of a watch can have {MaxKeyBytes} bytes together; use shorter ones");
 
         // With a known revision, the watch can resume on another node even before its first event.
-        if (fromRevision == 0) fromRevision = await starts.ReadAsync(keys).WaitAsync(cancellationToken).ConfigureAwait(false) + 1;
+        if (fromRevision == 0) fromRevision = await starts.ReadAsync(keys).WaitAsync(cancellationToken).AnyContext() + 1;
         var watch = Open(keys, fromRevision, kind);
         try
         {
@@ -37,7 +38,7 @@ internal sealed class SharedWatches(EndpointGroup endpoints, StartRevisions star
                 if (Take(watch, out var arrival) is { } changes)
                     foreach (var revision in changes) yield return revision;
                 else
-                    await arrival!.WaitAsync(cancellationToken).ConfigureAwait(false);
+                    await arrival!.WaitAsync(cancellationToken).AnyContext();
             }
         }
         finally

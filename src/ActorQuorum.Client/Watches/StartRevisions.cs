@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Watches;
 
@@ -44,7 +45,7 @@ internal sealed class StartRevisions(Func<KeyInterval, Task<long>> read)
             for (var done = 0; done < batch.Count;)
             {
                 var reading = read(batch[done].Keys);
-                await ((Task)reading).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await ((Task)reading).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
 
                 // The user may be permitted to read the keys of the others.
                 var end = reading.Exception?.InnerException is QuorumException { IsKeyDenied: true } ? done + 1 : batch.Count;
@@ -64,7 +65,7 @@ internal sealed class StartRevisions(Func<KeyInterval, Task<long>> read)
         }
     }
 
-    private sealed class Waiter(KeyInterval keys) : TaskCompletionSource<long>(TaskCreationOptions.RunContinuationsAsynchronously)
+    private sealed class Waiter(KeyInterval keys) : TaskCompletionSource<long>(Scheduler.ContinueLater)
     {
         public KeyInterval Keys => keys;
     }

@@ -52,7 +52,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         if (!watch.IsPaused) Resume(watch);
         if (_isRunning) return;
         _isRunning = true;
-        _ = Task.Run(RunAsync);
+        _ = Scheduler.Run(RunAsync);
     }
 
     public void Resume(SharedWatch watch)
@@ -101,7 +101,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
             foreach (var endpoint in endpoints.InOrder().ToList())
             {
                 var serving = ServeAsync(endpoint);
-                await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await serving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
                 lock (buffers.Gate)
                 {
                     HandleEnd(endpoint, serving.Exception?.InnerException);
@@ -110,7 +110,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
                     if (!_isRunning) return;
                 }
 
-                await Task.Delay(WatchProtocol.RetryDelay).ConfigureAwait(false);
+                await Task.Delay(WatchProtocol.RetryDelay, Scheduler.Time).AnyContext();
             }
         }
     }
@@ -124,17 +124,17 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         var sending = SendAsync(call.RequestStream, ended);
         try
         {
-            while (await call.ResponseStream.MoveNext(CancellationToken.None).ConfigureAwait(false))
+            while (await call.ResponseStream.MoveNext(CancellationToken.None).AnyContext())
                 lock (buffers.Gate)
                     if (!TryHandle(endpoint, call.ResponseStream.Current))
                         return;
         }
         finally
         {
-            await ended.CancelAsync().ConfigureAwait(false);
+            await ended.SignalAsync().AnyContext();
 
             // A write fails only if the stream has failed, and the read reports that.
-            await sending.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await sending.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -145,13 +145,13 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
             for (var i = 0; i < batch.Count; i++)
             {
                 requests.WriteOptions = i < batch.Count - 1 ? s_moreFollow : null;
-                await requests.WriteAsync(batch[i], CancellationToken.None).ConfigureAwait(false);
+                await requests.WriteAsync(batch[i], CancellationToken.None).AnyContext();
             }
 
-            if (batch.Count == 0) await _hasRequests.WaitAsync(ended.Token).ConfigureAwait(false);
+            if (batch.Count == 0) await _hasRequests.WaitAsync(ended.Token).AnyContext();
         }
 
-        await ended.CancelAsync().ConfigureAwait(false);
+        await ended.SignalAsync().AnyContext();
     }
 
     /// <summary>Returns null if the stream is no longer needed.</summary>

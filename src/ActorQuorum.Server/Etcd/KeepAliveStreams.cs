@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
 
@@ -45,8 +46,9 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         try
         {
             var unflushed = 0;
-            await foreach (var (answer, hasSlot) in pending.Reader.ReadAllAsync(cancellation.Token))
+            while (await pending.Reader.WaitToReadAsync(cancellation.Token) && pending.Reader.TryRead(out var first))
             {
+                var (answer, hasSlot) = first;
                 await responses.WriteAsync(await answer);
                 if (hasSlot) slots.Release();
                 else memory.Return(KeepAliveBytes);
@@ -57,7 +59,7 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         }
         finally
         {
-            await cancellation.CancelAsync();
+            await cancellation.SignalAsync();
             await reading;
             memory.ReturnAll();
         }

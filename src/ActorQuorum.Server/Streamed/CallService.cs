@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
@@ -33,7 +34,7 @@ internal sealed class CallService(
         // The reader lends its thread to the actors, which must not see this request's trace and log scopes.
         Task reading;
         using (ExecutionContext.SuppressFlow())
-            reading = Task.Run(() => ReadAsync(requestStream, open, http, reads.Token), CancellationToken.None);
+            reading = Scheduler.Run(() => ReadAsync(requestStream, open, http, reads.Token));
         responseStream.WriteOptions = s_bufferHint;
         try
         {
@@ -49,8 +50,8 @@ internal sealed class CallService(
         finally
         {
             open.Abandon();
-            await reads.CancelAsync();
-            await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await reads.SignalAsync();
+            await reading.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         await reading;

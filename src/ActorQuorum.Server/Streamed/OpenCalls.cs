@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
@@ -52,7 +53,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
                 return;
             }
 
-            if (!_unused.TryPop(out cancellation)) cancellation = new();
+            if (!_unused.TryPop(out cancellation)) cancellation = new(Timeout.InfiniteTimeSpan, Scheduler.Time);
             _running.Add(call.Id, cancellation);
         }
 

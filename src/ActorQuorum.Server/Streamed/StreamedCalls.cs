@@ -1,8 +1,8 @@
-using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
@@ -37,7 +37,7 @@ internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments inst
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<StreamedAnswer> AnswerAsync(StreamedCall call, Caller caller, CancellationToken cancellationToken)
     {
-        var startedAt = Stopwatch.GetTimestamp();
+        var startedAt = Scheduler.Time.GetTimestamp();
         var kind = (CommandKind)call.Kind;
         StreamedAnswer answer;
         try
@@ -110,7 +110,7 @@ internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments inst
         if (error is QuorumException refusal) return ErrorTable.ToStatus(refusal.Error);
 
         // A timer can fire a little early.
-        var isLate = call.TimeoutMs > 0 && Stopwatch.GetElapsedTime(startedAt).TotalMilliseconds >= call.TimeoutMs - 20;
+        var isLate = call.TimeoutMs > 0 && Scheduler.Time.GetElapsedTime(startedAt).TotalMilliseconds >= call.TimeoutMs - 20;
         if (error is OperationCanceledException) return isLate ? GrpcTimeout.Exceeded : ErrorTable.Cancelled;
         log.LogError(error, "{Method} failed with an internal error", CallService.Method);
         return ErrorTable.InternalError;

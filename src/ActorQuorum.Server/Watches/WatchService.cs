@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -35,8 +36,8 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         finally
         {
             // The request reader must not be used after this method returns.
-            await cancellation.CancelAsync();
-            await receiving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await cancellation.SignalAsync();
+            await receiving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

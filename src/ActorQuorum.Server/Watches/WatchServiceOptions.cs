@@ -16,7 +16,7 @@ internal sealed record WatchServiceOptions
     public int MaxWatches { get; init; } = 100_000;
 
     /// <summary>Lets the watches that read old history enter the thread pool one at a time. All streams share it.</summary>
-    public SemaphoreSlim CatchUpGate { get; } = new(1);
+    public SemaphoreSlim CatchUpGate { get; init; } = new(1);
 
     /// <summary>The memory for large events while they are loaded.</summary>
     public MemoryBudget EventMemory { get; init; } = MemoryBudget.Unlimited;

@@ -1,4 +1,4 @@
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Joining;

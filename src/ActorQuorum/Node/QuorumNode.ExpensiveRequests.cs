@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum;
@@ -59,7 +60,7 @@ public sealed partial class QuorumNode
             // The read also waits for committed commands whose callers have given up, so those commands cannot pile up in the log.
             var check = await _instance.AskAsync(new(RequestKind.Query, default, cancellationToken)
             {
-                Read = (view, _) => new(ExpensiveWork.RunOnNewThreadAsync(
+                Read = (view, _) => new(Scheduler.RunOnNewThread(
                     () => view.RefuseIfExcessive(command) ?? new(0, null, view.Revision, default))),
             }).ConfigureAwait(false);
             if (!check.IsSuccess) return check;

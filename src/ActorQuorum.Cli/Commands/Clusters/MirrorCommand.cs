@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Mirrors;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Sources;
 

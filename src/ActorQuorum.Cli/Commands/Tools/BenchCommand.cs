@@ -6,7 +6,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Commands.Tools;
 

@@ -1,3 +1,5 @@
+using ActorQuorum.Scheduling;
+
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
@@ -10,9 +12,6 @@ internal sealed class ExpensiveWork(int maxThreads)
 {
     private readonly SemaphoreSlim _slots = new(maxThreads);
 
-    public static Task<T> RunOnNewThreadAsync<T>(Func<T> work) =>
-        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-
     /// <summary>Waits for a free slot, and runs <paramref name="work"/>.</summary>
     /// <exception cref="TimeoutException">No slot became free within <paramref name="maxWait"/>.</exception>
     public async Task<T> RunAsync<T>(Func<T> work, TimeSpan maxWait, CancellationToken cancellationToken)
@@ -20,7 +19,7 @@ internal sealed class ExpensiveWork(int maxThreads)
         if (!await _slots.WaitAsync(maxWait, cancellationToken).ConfigureAwait(false)) throw new TimeoutException();
         try
         {
-            return await RunOnNewThreadAsync(work).ConfigureAwait(false);
+            return await Scheduler.RunOnNewThread(work).ConfigureAwait(false);
         }
         finally
         {

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace ActorQuorum.Client.Calls;
+namespace ActorQuorum.Client.Transport;
 
 /// <summary>
 /// A new HTTP/2 connection whose first write, the client's preface, completes only when the server has responded. .NET would otherwise

@@ -3,13 +3,12 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Tls;
 
-namespace ActorQuorum.Client.Calls;
+namespace ActorQuorum.Client.Transport;
 
 /// <summary>The names of the TLS settings, as they appear in error messages.</summary>
 internal sealed record TlsSettingNames(string Authority, string Certificate, string Key)
 {
-    public static TlsSettingNames Default { get; } =
-        new(nameof(QuorumClientOptions.AuthorityFile), nameof(QuorumClientOptions.CertificateFile), nameof(QuorumClientOptions.KeyFile));
+    public static TlsSettingNames Default { get; } = new("AuthorityFile", "CertificateFile", "KeyFile");
 }
 
 /// <summary>TLS for connections to nodes: the trusted certificate authorities and the client certificate.</summary>

@@ -1,0 +1,102 @@
+using Grpc.Core;
+using Grpc.Net.Client;
+
+namespace ActorQuorum.Client.Transport;
+
+/// <summary>A channel over HTTP/2. It adds the token to each call, and sends the call on the current connection.</summary>
+internal sealed class HttpChannel : HttpMessageHandler, IChannel
+{
+    private readonly Dialer _dialer;
+    private readonly TokenSource? _tokens;
+    private readonly GrpcChannel _channel;
+    private readonly Lock _gate = new();
+    private HttpConnection? _current;
+    private bool _isDisposed;
+    private volatile bool _hasEverConnected;
+    private uint _dials;
+
+    /// <remarks>By default, answers have no limit: when a large one arrives, the server has already executed the request.</remarks>
+    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxAnswerBytes)
+    {
+        _dialer = dialer;
+        _tokens = tokens;
+        _channel = GrpcChannel.ForAddress(dialer.Url, new() { HttpHandler = this, MaxReceiveMessageSize = maxAnswerBytes });
+        Calls = _channel.CreateCallInvoker();
+    }
+
+    public CallInvoker Calls { get; }
+
+    public bool HasEverConnected => _hasEverConnected;
+
+    public void Reconnect()
+    {
+        HttpConnection? old;
+        lock (_gate)
+        {
+            old = _current;
+            _current = null;
+        }
+
+        old?.Release();
+    }
+
+    protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        if (_tokens is not null)
+        {
+            var isProbe = request.Headers.NonValidated.Contains(IChannel.ProbeHeader);
+            var token = await _tokens(request.RequestUri!.AbsolutePath, isProbe, cancellationToken).ConfigureAwait(false);
+            if (token is not null) request.Headers.TryAddWithoutValidation("authorization", token);
+        }
+
+        var hasDeadline = request.Headers.NonValidated.Contains("grpc-timeout");
+        var connection = UseConnection();
+        try
+        {
+            var response = await connection.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            if (!hasDeadline) connection.KeepFor(response);
+            return response;
+        }
+        finally
+        {
+            connection.Release();
+        }
+    }
+
+    protected override void Dispose(bool disposing)
+    {
+        _channel.Dispose();
+        lock (_gate) _isDisposed = true;
+        Reconnect();
+        base.Dispose(disposing);
+    }
+
+    private HttpConnection UseConnection()
+    {
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            _current ??= new(CreateHandler());
+            _current.Use();
+            return _current;
+        }
+    }
+
+    private SocketsHttpHandler CreateHandler() => new()
+    {
+        ConnectCallback = ConnectAsync,
+        UseProxy = false,
+        PlaintextStreamFilter = (context, _) => new(_dialer.Confirm(context.PlaintextStream)),
+
+        // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
+        KeepAlivePingDelay = TimeSpan.FromSeconds(5),
+        KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
+    };
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var stream = await _dialer.ConnectAsync(Interlocked.Increment(ref _dials) - 1, cancellationToken).ConfigureAwait(false);
+        _hasEverConnected = true;
+        return stream;
+    }
+}

@@ -1,0 +1,31 @@
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Transport;
+
+/// <summary>Returns the token that a call of a method must carry, or null.</summary>
+/// <exception cref="RpcException">The login failed.</exception>
+internal delegate ValueTask<string?> TokenSource(string method, bool isProbe, CancellationToken cancellationToken);
+
+/// <summary>Opens a channel to an address. Without a user, there is no source of tokens.</summary>
+internal delegate IChannel ChannelFactory(string address, TokenSource? tokens);
+
+/// <summary>Carries calls to one address, over one connection at a time. This is all that the simulator replaces in the client.</summary>
+internal interface IChannel : IDisposable
+{
+    /// <summary>Marks a call that must not wait for a login.</summary>
+    const string ProbeHeader = "actorquorum-probe";
+
+    CallInvoker Calls { get; }
+
+    /// <summary>If this is false, no call can have had an effect.</summary>
+    bool HasEverConnected { get; }
+
+    /// <summary>Gives later calls a new connection, which may reach another node. Running calls keep the old one.</summary>
+    void Reconnect();
+}
+
+/// <summary>A call was not sent, because there was no usable connection.</summary>
+internal sealed class NotConnectedException(string message, Exception? cause, bool isTlsError) : IOException(message, cause)
+{
+    public bool IsTlsError => isTlsError;
+}

@@ -1,0 +1,174 @@
+using ActorQuorum.Client;
+using ActorQuorum.ClientSimulation.Network;
+using ActorQuorum.ClientSimulation.Workloads;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.ClientSimulation;
+
+/// <summary>One seed: services with real clients, in surroundings that the seed draws, under one fault after another.</summary>
+internal sealed class ClientRun : IDisposable
+{
+    private const int Faults = 3;
+    private static readonly TimeSpan s_rush = TimeSpan.FromMilliseconds(400);
+
+    /// <summary>Longer than a request's timeout and a lock's lease, so that waiting for the end of a fault does not help.</summary>
+    private static readonly TimeSpan s_fault = TimeSpan.FromSeconds(14);
+    private static readonly TimeSpan s_calm = TimeSpan.FromSeconds(8);
+
+    /// <summary>The time that restarted nodes need for an election, and a balancer for noticing them.</summary>
+    private static readonly TimeSpan s_return = TimeSpan.FromSeconds(3);
+
+    private readonly SimulatedCluster _cluster;
+    private readonly Entrance _entrance;
+    private readonly Excuses _excuses;
+    private readonly Users _users;
+    private readonly KeyWorkload _keys = new();
+    private readonly LockWorkload _locks;
+    private readonly List<(SimulatedProgram Program, Service Service)> _services = [];
+
+    private ClientRun(ulong seed)
+    {
+        _cluster = new(nodes: 3, seed);
+        _entrance = new(_cluster, Draw(Enum.GetValues<EntranceKind>()));
+        _locks = new(Draw(Enum.GetValues<LockKind>()));
+        _excuses = new(_cluster);
+        _users = new(_cluster);
+    }
+
+    /// <summary>Runs a seed. The result has only types of .NET, so that a test can get it from a build with a bug.</summary>
+    /// <returns>The violated guarantee or null, and a description of the run.</returns>
+    public static (string? Violated, string Report) Execute(ulong seed)
+    {
+        using var run = new ClientRun(seed);
+        var title = $"seed {seed}, {run._entrance.Kind}";
+        try
+        {
+            run.Run();
+            return (null, $"{title}: {run._keys.Writes} writes, {run._locks.Taken} locks, trace {run._cluster.TraceHash:x}");
+        }
+        catch (Exception error) when (error is GuaranteeViolationException or SimulationFailedException or TimeoutException)
+        {
+            var violation = error as GuaranteeViolationException;
+            var events = string.Join('\n', run._cluster.LastEvents);
+            return (violation?.Guarantee ?? "NoUnexpectedError",
+                $"{title}, after {run._cluster.Now.TotalSeconds:0.000} s: {violation?.Message ?? error.ToString()}\n{events}");
+        }
+    }
+
+    public void Dispose() => _entrance.Dispose();
+
+    private void Run()
+    {
+        _cluster.RunUntilLeader();
+        if (Draw([true, false])) _users.Enable();
+        _cluster.RunFor(TimeSpan.FromSeconds(2));
+        _entrance.CheckHealth();
+        AddService();
+        AddService();
+        _cluster.RunFor(TimeSpan.FromSeconds(1));
+        var contenders = 1 << _cluster.Random.Next(7);
+        var alone = Rush(1);
+        var together = Rush(contenders);
+        if (alone == 0 || 2 * together < alone)
+            throw new GuaranteeViolationException("FreeLocksAreTaken", $"one caller wins {alone} times, and {contenders} win {together}");
+        foreach (var (program, service) in _services) program.Run(async _ => _locks.Start(service));
+        for (var i = 0; i < Faults; i++)
+        {
+            _cluster.RunFor(TimeSpan.FromMilliseconds(_cluster.Random.Next(2000)));
+            Draw<Action>([CutNode, PauseNode, CrashNode, LoseQuorum, CutClient, CloseEntrance, ChangePassword])();
+            _cluster.RunFor(s_calm);
+        }
+    }
+
+    private T Draw<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];
+
+    private QuorumClientOptions ReadOptions() =>
+        new() { Endpoints = _entrance.Addresses, User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
+
+    private void AddService()
+    {
+        var program = _cluster.StartProgram($"service{_services.Count + 1}");
+        program.Run(async context =>
+        {
+            var client = new QuorumClient(ReadOptions(), (to, tokens) => new SimulatedChannel(_entrance, context.Name, to, tokens));
+            var service = new Service(context, client.Store, new(client.Store), _excuses);
+            _services.Add((program, service));
+            _keys.Start(service);
+        });
+    }
+
+    /// <summary>Returns how often the callers get the lock.</summary>
+    private int Rush(int callers)
+    {
+        var before = _locks.Taken;
+        var until = _cluster.Now + s_rush;
+        for (var i = 0; i < callers; i++)
+        {
+            var (program, service) = Draw(_services);
+            program.Run(async _ => service.Start(_ => _locks.RushAsync(service, until)));
+        }
+
+        _cluster.RunFor(2 * s_rush);
+        return _locks.Taken - before;
+    }
+
+    private void CutNode()
+    {
+        _cluster.Isolate(Draw(_cluster.Nodes));
+        RunDuringFault();
+        _cluster.Heal();
+    }
+
+    private void PauseNode()
+    {
+        _cluster.Pause(Draw(_cluster.Nodes), s_fault);
+        RunDuringFault();
+    }
+
+    private void CrashNode() => Crash([Draw(_cluster.Nodes)]);
+
+    private void LoseQuorum()
+    {
+        _excuses.Add(client: null, s_fault + s_return);
+        Crash([.. _cluster.Nodes.Except([Draw(_cluster.Nodes)])]);
+    }
+
+    private void Crash(SimulatedNode[] nodes)
+    {
+        foreach (var node in nodes) _cluster.Crash(node);
+        RunDuringFault();
+        foreach (var node in nodes) _cluster.Restart(node);
+    }
+
+    private void CutClient()
+    {
+        _entrance.CutClient = Draw(_services).Program.Name;
+        _cluster.TraceFault($"cut off {_entrance.CutClient}");
+        _excuses.Add(_entrance.CutClient, s_fault);
+        RunDuringFault();
+        _entrance.CutClient = null;
+    }
+
+    private void CloseEntrance()
+    {
+        _cluster.TraceFault($"refuse new connections and proxied calls");
+        _entrance.ClosedUntil = _cluster.Now + TimeSpan.FromSeconds(2);
+    }
+
+    private void ChangePassword()
+    {
+        if (_users.Name is null) return;
+        _cluster.TraceFault($"change the password");
+        _users.ChangePassword();
+    }
+
+    /// <summary>Sometimes, a service starts during the fault.</summary>
+    private void RunDuringFault()
+    {
+        var before = TimeSpan.FromMilliseconds(_cluster.Random.Next(3000));
+        _cluster.RunFor(before);
+        if (_cluster.Random.Next(3) == 0) AddService();
+        _cluster.RunFor(s_fault - before);
+    }
+}

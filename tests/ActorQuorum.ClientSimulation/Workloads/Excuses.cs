@@ -1,0 +1,19 @@
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.ClientSimulation.Workloads;
+
+/// <summary>Knows when a client could reach no quorum. Only then may it fail a call, or lose a lock.</summary>
+internal sealed class Excuses(SimulatedCluster cluster)
+{
+    /// <summary>While a quorum is reachable, a client finds it within this time.</summary>
+    public static readonly TimeSpan MaxSearch = TimeSpan.FromSeconds(5);
+
+    private readonly List<(string? Client, TimeSpan Until)> _outages = [];
+
+    /// <summary>Records an outage that begins now. If <paramref name="client"/> is null, it affects all.</summary>
+    public void Add(string? client, TimeSpan duration) => _outages.Add((client, cluster.Now + duration));
+
+    /// <summary>Returns for how long a client has been able to reach a quorum.</summary>
+    public TimeSpan GetReachableTime(string client) =>
+        cluster.Now - _outages.FindLast(outage => outage.Client is null || outage.Client == client).Until;
+}

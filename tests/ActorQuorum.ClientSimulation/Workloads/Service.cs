@@ -1,0 +1,34 @@
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.ClientSimulation.Workloads;
+
+/// <summary>One process with a real client, as the workloads see it.</summary>
+internal sealed record Service(ProgramContext Program, QuorumStore Store, QuorumLocks Locks, Excuses Excuses)
+{
+    public string Name => Program.Name;
+
+    public TimeSpan Now => Program.Time.GetElapsedTime(0);
+
+    public TimeSpan ReachableTime => Excuses.GetReachableTime(Name);
+
+    public Task PauseAsync(int maxMilliseconds) =>
+        Task.Delay(TimeSpan.FromMilliseconds(Program.Random.Next(maxMilliseconds) + 1), Program.Time);
+
+    public void Check(bool holds, string guarantee, string problem)
+    {
+        if (!holds) throw new GuaranteeViolationException(guarantee, $"{Name}: {problem}");
+    }
+
+    /// <summary>Starts a task whose exception fails the run.</summary>
+    public void Start(Func<Service, Task> work) => _ = GuardAsync(work(this), SimulatedProcess.Current);
+
+    private static async Task GuardAsync(Task work, SimulatedProcess process)
+    {
+        await work.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        if (!work.IsCompletedSuccessfully) process.Lifetime.Fail(work.Exception?.InnerException ?? new TaskCanceledException(work));
+    }
+}
