@@ -155,7 +155,14 @@ internal sealed class ClientGateway : IStoreGateway
     {
         var header = s_headerParser.ParseFrom(answer).Header ?? new();
         Volatile.Write(ref _term, (long)header.RaftTerm);
+        NoteMember(header);
         return new(0, null, header.Revision, answer.Memory);
+    }
+
+    /// <summary>With several endpoints, their probes tell which member is at which.</summary>
+    private void NoteMember(ResponseHeader header)
+    {
+        if (_endpoints.Endpoints is [var only]) only.Health.OnAnswerFrom(header.MemberId);
     }
 
     private Task<CommandResult> SendAsync(
@@ -195,8 +202,12 @@ internal sealed class ClientGateway : IStoreGateway
 
     private Task<CommandResult> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, ReadOnlyMemory<byte> query,
-        CancellationToken cancellationToken) =>
-        ReadAsync(_endpoints.CallAsync(start, isWrite: false, _timeout, cancellationToken), read, query, isWrite: false);
+        CancellationToken cancellationToken)
+    {
+        var deadline = Deadline.After(_timeout);
+        var call = _endpoints.CallWatchedAsync(start, isWrite: false, needsLeader: false, deadline, first: null, cancellationToken);
+        return ReadAsync(call, read, query, isWrite: false);
+    }
 
     private async Task<CommandResult> ReadAsync<T>(Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite)
     {

@@ -41,7 +41,9 @@ public sealed class QuorumClient : IDisposable
             throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.RequestTimeout, TimeSpan.Zero, nameof(options));
         var tls = TlsClient.Read(options.AuthorityFile, options.CertificateFile, options.KeyFile, TlsSettingNames.Default);
-        var login = options.User is { } user ? new Login(user, options.Password ?? "", Scheduler.Time) : null;
+        var login = options.User is { } user
+            ? new Login(user, options.Password ?? "", Scheduler.Time) { ReadOptions = options.ReadAgain }
+            : null;
         var endpoints = addresses.Select(address => new Endpoint(address, login, tls, channels: channels));
         _endpoints = new([.. endpoints], login is not null, options.PrefersLeader);
         var gateway = new TracedGateway(new ClientGateway(_endpoints, options.RequestTimeout), _endpoints);

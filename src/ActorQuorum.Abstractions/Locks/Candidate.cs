@@ -42,6 +42,24 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
         Failure = { new RequestOp { RequestRange = new() { Key = key } } },
     };
 
+    /// <summary>
+    /// Like <see cref="Join"/> for a new key, but fails if another key was created after <paramref name="revision"/>. It then reads the
+    /// newest keys.
+    /// </summary>
+    public static TxnRequest JoinIfNoneNewer(ByteString name, ByteString key, long lease, ByteString value, long revision)
+    {
+        var newest = LastTwoKeys(name);
+        var allAreOlder = CreatedAt(newest.Key, revision + 1);
+        allAreOlder.RangeEnd = newest.RangeEnd;
+        allAreOlder.Result = Compare.Types.CompareResult.Less;
+        return new()
+        {
+            Compare = { allAreOlder },
+            Success = { Put(key, lease, value), new RequestOp { RequestRange = newest } },
+            Failure = { new RequestOp { RequestRange = newest } },
+        };
+    }
+
     /// <summary>Builds a transaction that deletes the key, unless the key has since been deleted or re-created.</summary>
     public static TxnRequest Leave(ByteString key, long createRevision) => new()
     {

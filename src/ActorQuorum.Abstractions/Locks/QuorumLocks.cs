@@ -25,6 +25,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     private readonly QuorumLockOptions _options;
     private readonly CandidateQueue _queue;
     private readonly SharedQueue _sharedQueue;
+    private readonly ImmediateJoin _immediate;
     private readonly CandidateSearch _search;
     private readonly ByteString _holder;
     private readonly Lock _gate = new();
@@ -50,6 +51,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         _store = store;
         _options = (options ?? new()).ForCurrentProcess();
         _queue = new(store);
+        _immediate = new(store, _queue);
         _search = new(store);
         _sharedQueue = new(store);
         _holder = ByteString.CopyFromUtf8(_options.Holder);
@@ -189,7 +191,14 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             var session = await GetSessionAsync().WaitAsync(cancellationToken).AnyContext();
             var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber), sharing.IsReader);
             if (!session.TryAdd(key)) continue;
-            if (await JoinAsync(session, bytes, key, cancellationToken).AnyContext() is not { } joined) continue;
+            var joined = await JoinAsync(session, bytes, key, sharing, wait, cancellationToken).AnyContext();
+            if (joined is null)
+            {
+                session.Remove(key);
+                if (session.Lease.IsValid) return null;
+                continue;
+            }
+
             (joined, var isAdmitted) = await FindPositionAsync(session, joined, sharing, cancellationToken).AnyContext();
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - _options.Time.GetElapsedTime(start);
             var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
@@ -201,13 +210,15 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>Adds a candidate. Returns null if its lease no longer exists.</summary>
+    /// <summary>Adds a candidate. Returns null if its lease no longer exists, or if it cannot wait and there is no place.</summary>
     private async Task<JoinedCandidate?> JoinAsync(
-        LockSession session, ByteString name, ByteString key, CancellationToken cancellationToken)
+        LockSession session, ByteString name, ByteString key, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
     {
         try
         {
-            return await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).AnyContext();
+            return wait == TimeSpan.Zero
+                ? await _immediate.TryAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext()
+                : await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Message == EtcdErrors.NoSuchLease)
         {

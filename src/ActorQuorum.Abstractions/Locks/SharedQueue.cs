@@ -12,6 +12,9 @@ internal sealed record LockSharing(int MaxHolders, bool IsReader)
     public static LockSharing None { get; } = new(MaxHolders: 1, IsReader: false);
 
     public static LockSharing AmongReaders { get; } = new(MaxHolders: 1, IsReader: true);
+
+    /// <summary>Whether an earlier candidate is in the way.</summary>
+    public bool IsBlockedBy(ByteString key) => !IsReader || !CandidateKey.IsOfReader(key.Span);
 }
 
 /// <summary>The queue of a semaphore or of readers. A waiter lists the candidates in its way, and then watches them leave.</summary>
@@ -66,7 +69,7 @@ internal sealed class SharedQueue(QuorumStore store)
             other =>
             {
                 if (other.Key == candidate.Key) hasOwnKey = true;
-                else if (!sharing.IsReader || !CandidateKey.IsOfReader(other.Key.Span)) inWay.Add(other.Key);
+                else if (sharing.IsBlockedBy(other.Key)) inWay.Add(other.Key);
             },
             cancellationToken).AnyContext();
         return (hasOwnKey ? inWay : null, revision);

@@ -9,8 +9,6 @@ namespace ActorQuorum.Cli.Client;
 /// <content>Long-running calls, which fail over to another node.</content>
 internal sealed partial class EtcdClient
 {
-    private static readonly TimeSpan RoundPause = TimeSpan.FromMilliseconds(200);
-
     private volatile bool _hasReachedNode;
 
     /// <summary>Whether calls to a single endpoint are repeated while no endpoint listens. Otherwise they report that at once.</summary>
@@ -83,29 +81,34 @@ internal sealed partial class EtcdClient
     private async Task<T> CallWithFailoverAsync<T>(
         Func<Endpoint, Task<T>> call, Func<bool> hasTimedOut, CancellationToken cancellationToken)
     {
+        var route = new StreamRoute(_group);
+        List<CallFailedException> failures = [];
         while (true)
         {
-            var failures = new List<CallFailedException>();
-            foreach (var endpoint in Endpoints)
+            try
             {
-                try
-                {
-                    await _group.EnsureResponsiveAsync(
-                        endpoint, timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout, cancellationToken);
-                    return await call(endpoint);
-                }
-                catch (CallFailedException e) when (e.Failure is not (CallFailure.Refused or CallFailure.WrongEndpoint))
-                {
-                    failures.Add(e);
-                }
-                catch (CallFailedException e)
-                {
-                    throw ToCommandFailure(e);
-                }
+                route.Begin();
+                await _group.EnsureResponsiveAsync(
+                    route.Endpoint, timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout, cancellationToken);
+                return await call(route.Endpoint);
+            }
+            catch (CallFailedException e) when (e.Failure is not (CallFailure.Refused or CallFailure.WrongEndpoint))
+            {
+                failures.Add(e);
+            }
+            catch (CallFailedException e)
+            {
+                throw ToCommandFailure(e);
             }
 
-            if (hasTimedOut()) throw ToCommandFailure(CallFailedException.Combine(failures));
-            await Task.Delay(RoundPause, cancellationToken);
+            route.OnFailed();
+            if (route.IsLastOfRound)
+            {
+                if (hasTimedOut()) throw ToCommandFailure(CallFailedException.Combine(failures));
+                failures.Clear();
+            }
+
+            await route.MoveOnAsync(cancellationToken);
         }
     }
 }

@@ -51,6 +51,10 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public Status? Status => (InnerException as RpcException)?.Status;
 
+    /// <summary>A stopping node and a proxy without a node have the code Unavailable. An internal error does not.</summary>
+    private bool MayEndSoon =>
+        Message != Endpoint.NoClusterMessage && (Failure != CallFailure.Unavailable || Status?.StatusCode == StatusCode.Unavailable);
+
     /// <summary>If the timeout ended an endpoint's last attempt, this reports that endpoint's previous answer instead.</summary>
     public static CallFailedException Combine(List<CallFailedException> failures, List<CallFailedException>? earlier) =>
         Combine(failures.ConvertAll(last => last.Status?.StatusCode == StatusCode.DeadlineExceeded
@@ -65,7 +69,7 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
             IsTlsError = failures.Exists(e => e.IsTlsError) && failures.TrueForAll(e => e.Failure == CallFailure.NotSent),
 
             // A web program answers a method that it lacks with a page, and would do so again.
-            IsTemporary = failures.Exists(e => e.Failure != CallFailure.Unavailable && e.Message != Endpoint.NoClusterMessage)
+            IsTemporary = failures.Exists(e => e.MayEndSoon)
                 && !failures.Exists(e => e.Failure == CallFailure.AnswerLost && e.Message.Contains(NoGrpc, StringComparison.Ordinal)),
         };
 }

@@ -29,9 +29,8 @@ internal sealed class Endpoint : IDisposable
 
     private readonly Dialer _dialer;
     private readonly Func<IChannel> _openChannel;
-    private readonly IChannel _channel;
     private readonly Lock _gate = new();
-    private IChannel? _watchChannel;
+    private Link? _watchLink;
     private bool _isDisposed;
     private long _failedAt;
 
@@ -47,7 +46,8 @@ internal sealed class Endpoint : IDisposable
         _dialer = new(new((tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address)), tls, names);
         TokenSource? tokens = login is null ? null : GetTokenAsync;
         _openChannel = () => channels?.Invoke(address, tokens) ?? new HttpChannel(_dialer, tokens, maxAnswerBytes);
-        _channel = _openChannel();
+        Link = new(_openChannel());
+        Health = new(this);
     }
 
     public Uri Url => _dialer.Url;
@@ -66,17 +66,21 @@ internal sealed class Endpoint : IDisposable
         set => Volatile.Write(ref _failedAt, value);
     }
 
-    public CallInvoker Calls => _channel.Calls;
+    public EndpointHealth Health { get; }
+
+    public Link Link { get; }
+
+    public CallInvoker Calls => Link.Channel.Calls;
 
     /// <summary>Uses a second connection, so that no call waits behind the events of watches.</summary>
-    public CallInvoker WatchCalls
+    public Link WatchLink
     {
         get
         {
             lock (_gate)
             {
                 ObjectDisposedException.ThrowIf(_isDisposed, this);
-                return (_watchChannel ??= _openChannel()).Calls;
+                return _watchLink ??= new(_openChannel());
             }
         }
     }
@@ -93,7 +97,7 @@ internal sealed class Endpoint : IDisposable
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
-            throw _channel.HasEverConnected
+            throw Link.Channel.HasEverConnected
                 ? CreateException(CallFailure.AnswerLost, $"no answer in {Deadline.Format(timeout)}", e)
                 : CreateException(CallFailure.NotSent, $"no connection in {Deadline.Format(timeout)}", e);
         }
@@ -152,8 +156,8 @@ internal sealed class Endpoint : IDisposable
     public void Dispose()
     {
         lock (_gate) _isDisposed = true;
-        _channel.Dispose();
-        _watchChannel?.Dispose();
+        Link.Channel.Dispose();
+        _watchLink?.Channel.Dispose();
     }
 
     public CallFailedException TranslateException(RpcException e) => e.Status switch

@@ -14,6 +14,9 @@ namespace ActorQuorum.Client.Calls;
 /// <param name="prefersLeader">Whether requests go to the leader first, once it is found.</param>
 internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasLogin, bool prefersLeader = false) : IDisposable
 {
+    /// <summary>Limits the copies of slow calls that are under way, so that they add little to an overloaded cluster.</summary>
+    private const int MaxCopies = 64;
+
     private static readonly TimeSpan s_probeTimeout = TimeSpan.FromSeconds(1);
 
     // Allows for the time that the server takes to hash the password.
@@ -23,6 +26,7 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     private volatile Endpoint? _preferred;
     private volatile Endpoint? _lastUsed;
     private long _answeredAt;
+    private int _copies;
 
     private enum ProbeResult
     {
@@ -40,13 +44,15 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     public Endpoint Current => _lastUsed ?? endpoints[0];
 
     /// <summary>The endpoint for the next request, if one has answered so recently that it needs no probe.</summary>
-    public Endpoint? Responsive => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout ? _preferred : null;
+    public Endpoint? Responsive => HasRecentAnswer ? _preferred : null;
 
     /// <summary>Why all endpoints have failed a request, unless one has answered since.</summary>
     public CallFailedException? LastFailure { get; private set; }
 
     /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>
     public bool TriesOnce { get; init; }
+
+    private bool HasRecentAnswer => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout;
 
     /// <summary>Sends a request to one endpoint after another until one answers, or the timeout ends.</summary>
     /// <param name="start">Starts the call.</param>
@@ -160,6 +166,10 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
             catch (Exception e) when (e is not CallFailedException { Failure: CallFailure.Refused })
             {
                 Demote(endpoint);
+
+                // Calls that fail quickly, or have short deadlines, never last until their own check.
+                var wasSent = e is not CallFailedException { Failure: CallFailure.NotSent };
+                if (wasSent && (!HasRecentAnswer || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
                 throw;
             }
         }
@@ -172,25 +182,15 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         return endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
     }
 
-    /// <summary>Whether a node is not ready for requests, while another one is.</summary>
-    public async Task<bool> HasBetterThanAsync(Endpoint endpoint, TimeSpan timeLeft)
+    /// <summary>Reserves a place for the copy of a call. Return it with <see cref="EndCopy"/>.</summary>
+    public bool TryBeginCopy()
     {
-        if (await IsReadyAsync(endpoint).AnyContext()) return false;
-        var others = await Task.WhenAll(endpoints.Where(other => other != endpoint).Select(IsReadyAsync)).AnyContext();
-        return others.Contains(true);
-
-        async Task<bool> IsReadyAsync(Endpoint node)
-        {
-            try
-            {
-                return (await ProbeAsync(node, timeLeft, useLongTimeout: false, default).AnyContext()).Result == ProbeResult.Ready;
-            }
-            catch (ObjectDisposedException)
-            {
-                return false;
-            }
-        }
+        if (Interlocked.Increment(ref _copies) <= MaxCopies) return true;
+        EndCopy();
+        return false;
     }
+
+    public void EndCopy() => Interlocked.Decrement(ref _copies);
 
     /// <summary>Checks that a node is responsive, because a paused node accepts calls but never responds.</summary>
     public async Task EnsureResponsiveAsync(Endpoint endpoint, TimeSpan timeLeft, CancellationToken cancellationToken)
@@ -242,14 +242,16 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     {
         // Skip the probe if there is no other endpoint to fail over to.
         if (endpoints.Count == 1) return (ProbeResult.Ready, null);
+        var generation = endpoint.Link.Generation;
         try
         {
             var status = await GetStatusAsync(endpoint, timeLeft, useLongTimeout, cancellationToken).AnyContext();
-            return (status.Leader == 0 || status.Errors.Any(EtcdErrors.IsStarting) ? ProbeResult.Leaderless : ProbeResult.Ready, null);
+            return (endpoint.Health.OnStatus(status) ? ProbeResult.Ready : ProbeResult.Leaderless, null);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
         {
             Demote(endpoint);
+            endpoint.Link.Replace(generation);
             return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
         }
         catch (CallFailedException e)

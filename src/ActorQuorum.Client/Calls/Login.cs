@@ -14,14 +14,20 @@ internal sealed class Login(string name, string password, TimeProvider time)
     // A login has its own deadline, because it serves all waiting calls. Each call stops waiting at its own deadline.
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
 
+    private static readonly TimeSpan s_usualTime = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
 
     // Each endpoint has its own login in progress, so that a hung node does not block the calls to other nodes.
-    private readonly Dictionary<CallInvoker, Task<string?>> _pending = [];
+    private readonly Dictionary<CallInvoker, Attempt> _pending = [];
+    private volatile AuthenticateRequest _credentials = new() { Name = name, Password = password };
     private volatile IssuedToken? _issued;
     private long _count;
 
-    public string Name => name;
+    public string Name => _credentials.Name;
+
+    /// <summary>Returns the current settings, or null. Each login uses their user and password, if they have a user.</summary>
+    public Func<QuorumClientOptions?>? ReadOptions { get; init; }
 
     /// <summary>Null before the first call, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
@@ -32,7 +38,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
     private IssuedToken? Valid => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
 
     /// <summary>Returns the same user without a token, for another cluster.</summary>
-    public Login Copy() => new(name, password, time);
+    public Login Copy() => new(_credentials.Name, _credentials.Password, time);
 
     /// <summary>A health check needs no login, and must work on a node that cannot log anyone in.</summary>
     public static bool IsNeededFor(string method) =>
@@ -51,9 +57,22 @@ internal sealed class Login(string name, string password, TimeProvider time)
         {
             if (Valid is { } fresh) return new(fresh.Text);
             if (!_pending.TryGetValue(calls, out var login))
-                _pending[calls] = login = Scheduler.Run(() => LogInAsync(calls));
-            return new(login.WaitAsync(cancellationToken));
+                _pending[calls] = login = new(Scheduler.Run(() => LogInAsync(calls)), time.GetTimestamp());
+            return new(login.Token.WaitAsync(cancellationToken));
         }
+    }
+
+    public bool IsWaitingAt(CallInvoker calls)
+    {
+        lock (_gate) return _pending.ContainsKey(calls);
+    }
+
+    /// <summary>Lets the next call log in again if the login in progress is slow, which may mean a hung node.</summary>
+    public void PassOverSlowAttempt(CallInvoker calls)
+    {
+        lock (_gate)
+            if (_pending.TryGetValue(calls, out var login) && time.GetElapsedTime(login.StartedAt) >= s_usualTime)
+                _pending.Remove(calls);
     }
 
     /// <summary>Discards the cached token and returns true if the error means that the client must log in again.</summary>
@@ -92,7 +111,8 @@ internal sealed class Login(string name, string password, TimeProvider time)
     {
         try
         {
-            var request = new AuthenticateRequest { Name = name, Password = password };
+            if (ReadOptions?.Invoke() is { User: { } user } now) _credentials = new() { Name = user, Password = now.Password ?? "" };
+            var request = _credentials;
             using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, new(deadline: Scheduler.UtcNow + s_timeout), request);
             return (await call.ResponseAsync.AnyContext()).Token;
         }
@@ -106,6 +126,8 @@ internal sealed class Login(string name, string password, TimeProvider time)
             throw new RpcException(new Status(StatusCode.Unavailable, e.Status.Detail, new LoginInterruptedException(e)));
         }
     }
+
+    private sealed record Attempt(Task<string?> Token, long StartedAt);
 
     private sealed record IssuedToken(string? Text, long Timestamp);
 }

@@ -21,11 +21,11 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
         request.ProgressNotify = true;
         Stopwatch? sinceLost = null;
         var hasRetriedLogin = false;
-        Endpoint[] inOrder = [.. endpoints.InOrder()];
-        for (var attempt = 0; ; attempt++)
+        var route = new StreamRoute(endpoints);
+        while (true)
         {
-            var endpoint = inOrder[attempt % inOrder.Length];
-            using var call = endpoint.Calls.AsyncDuplexStreamingCall(
+            var endpoint = route.Endpoint;
+            using var call = route.Begin().AsyncDuplexStreamingCall(
                 EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: cancellationToken));
             WatchResponse? response;
             string reason;
@@ -52,12 +52,13 @@ internal sealed class ResumedWatch(EndpointGroup endpoints, TimeSpan timeout)
                 if (!response.Created) request.StartRevision = Math.Max(request.StartRevision, WatchProtocol.GetNextRevision(response));
             }
 
+            route.OnFailed();
             sinceLost ??= Stopwatch.StartNew();
             if (timeout != Timeout.InfiniteTimeSpan && sinceLost.Elapsed > timeout)
                 throw new CallFailedException(
                     CallFailure.NoQuorum,
                     $"no node can resume the watch at revision {request.StartRevision}; last error: {endpoint.Address}: {reason}.");
-            await Task.Delay(WatchProtocol.RetryDelay, Scheduler.Time, cancellationToken).AnyContext();
+            await route.MoveOnAsync(cancellationToken).AnyContext();
         }
     }
 

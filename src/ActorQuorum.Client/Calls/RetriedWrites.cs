@@ -18,9 +18,6 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
 {
     public const string NeedsUpgrade = "actorquorum: the request needs a higher feature level; upgrade all members";
 
-    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(200);
-
     /// <summary>When to ask a cluster without sessions again, because it may have been upgraded.</summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
 
@@ -96,8 +93,10 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         CancellationToken cancellationToken)
     {
         CallFailedException? unanswered = null;
-        for (var pause = s_firstPause; ; pause = TimeSpan.FromTicks(Math.Min(2 * pause.Ticks, s_maxPause.Ticks)))
+        var pauses = new Backoff();
+        for (var attempt = 1; ; attempt++)
         {
+            TimeSpan pause;
             try
             {
                 return await endpoints.CallWatchedAsync(start, isWrite: true, needsLeader: true, deadline, first, cancellationToken)
@@ -122,9 +121,10 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             {
                 if (e.Failure is CallFailure.Unavailable or CallFailure.AnswerLost) unanswered = e;
                 else if (unanswered is null) throw;
+                pause = pauses.Next();
                 if (deadline.Remaining <= 2 * pause)
                 {
-                    if (pause == s_firstPause) throw;
+                    if (attempt == 1) throw;
                     var reason = $"no answer within {Deadline.Format(deadline.Timeout)}, despite retries (the last one: {e.Message})";
                     throw new CallFailedException(CallFailure.AnswerLost, reason, unanswered)
                     {
@@ -145,9 +145,9 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         if (trustsRefusal && refusedAt != 0 && Scheduler.Time.GetElapsedTime(refusedAt) < s_askAgainAfter) return null;
         try
         {
-            var opened = await endpoints.CallAsync(
+            var opened = await endpoints.CallWatchedAsync(
                 static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.OpenSession, null, options, new OpenSessionRequest()),
-                isWrite: false, deadline.Remaining, cancellationToken).AnyContext();
+                isWrite: false, needsLeader: false, deadline, first: null, cancellationToken).AnyContext();
 
             // Concurrent callers share the session of the first one.
             if (opened.Since > 0 && new WriteSession(opened.Since) is var session)

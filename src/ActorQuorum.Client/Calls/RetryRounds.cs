@@ -7,13 +7,10 @@ namespace ActorQuorum.Client.Calls;
 /// <param name="timeout">The total timeout of all rounds.</param>
 internal sealed class RetryRounds(long startedAt, TimeSpan timeout)
 {
-    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(25);
-    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(200);
-
     /// <summary>The least time that a round gets.</summary>
     private static readonly TimeSpan s_minRound = TimeSpan.FromMilliseconds(200);
 
-    private TimeSpan _pause = s_firstPause;
+    private Backoff _pauses;
     private TimeSpan _roundStart;
     private CallFailedException? _previous;
 
@@ -27,10 +24,11 @@ internal sealed class RetryRounds(long startedAt, TimeSpan timeout)
         // no measure for failed connections, because it includes the start of the client.
         var elapsed = Scheduler.Time.GetElapsedTime(startedAt);
         var expected = _previous is null && failure.IsUnreachable ? TimeSpan.Zero : 1.25 * (elapsed - _roundStart);
-        if (elapsed + _pause + expected + s_minRound > timeout) return false;
-        await Task.Delay(_pause, Scheduler.Time, cancellationToken).AnyContext();
+        var pause = _pauses.Next();
+        if (elapsed + pause + expected + s_minRound > timeout) return false;
+        await Task.Delay(pause, Scheduler.Time, cancellationToken).AnyContext();
         _roundStart = Scheduler.Time.GetElapsedTime(startedAt);
-        (_previous, _pause) = (failure, TimeSpan.FromTicks(Math.Min(2 * _pause.Ticks, s_maxPause.Ticks)));
+        _previous = failure;
         return _roundStart + (s_minRound / 2) <= timeout;
     }
 }

@@ -10,8 +10,6 @@ internal static class WatchProtocol
     /// <summary>Asks the node to end the stream if the node loses its leader, because it then receives no changes.</summary>
     public static Metadata RequireLeader { get; } = new() { { "hasleader", "true" } };
 
-    public static TimeSpan RetryDelay { get; } = TimeSpan.FromMilliseconds(200);
-
     /// <summary>
     /// Returns the revision from which to resume a watch. A revision is never split across responses, and a response without events
     /// means that nothing changed up to the revision in its header.

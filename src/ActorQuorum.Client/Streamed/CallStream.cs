@@ -11,7 +11,7 @@ namespace ActorQuorum.Client.Streamed;
 /// One stream that carries many small calls to a node (calls.proto). Callers that get their answers together also send their next calls
 /// together, because a message costs much more than a call. No call waits for a timer.
 /// </summary>
-/// <param name="maxIdleTime">The stream closes after a period of this length without a new call.</param>
+/// <param name="maxIdleTime">The stream closes after this time without a new call, or if a call has waited this long.</param>
 internal sealed class CallStream(TimeSpan maxIdleTime)
 {
     public const int MaxRequestBytes = 16 << 10;
@@ -24,6 +24,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
 
     /// <summary>A proxy, or a program that hosts the node, checks a stream only when it opens.</summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan s_maxOpening = TimeSpan.FromSeconds(30);
 
     /// <summary>After this time, a call is late, and its caller begins to watch the node.</summary>
     private static readonly TimeSpan s_usualTime = TimeSpan.FromMilliseconds(100);
@@ -63,10 +65,10 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         try
         {
             using var stream = calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
-            using var timer = _timer = Scheduler.Time.CreateTimer(_ => Check(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            using var timer = _timer = Scheduler.Time.CreateTimer(_ => OnTimer(stream), null, s_maxOpening, Timeout.InfiniteTimeSpan);
             if (!await stream.ResponseStream.MoveNext().AnyContext()) return false;
-            lock (_gate) CheckAt(Scheduler.UtcNow + maxIdleTime);
             _isReady = true;
+            lock (_gate) CheckAt(Scheduler.UtcNow);
             _ = SendAsync(stream.RequestStream);
             do Receive(stream.ResponseStream.Current);
             while (await stream.ResponseStream.MoveNext().AnyContext());
@@ -195,8 +197,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             {
                 if (!_open.Remove(answer.Id, out var call)) continue;
 
-                // The stream's token is no longer valid, and the next attempt needs a new one.
-                _isClosing |= answer.Code != 0 && Login.IsRejection(answer.Error);
+                // The next attempt needs another node, or a new token.
+                _isClosing |= answer.Code != 0 && (answer.Code == (int)StatusCode.Unavailable || Login.IsRejection(answer.Error));
                 if (answer.Code == 0) call.End(answer.IsDeclined ? null : answer.Response, error: null);
                 else call.End(answer: null, ToException(answer));
             }
@@ -229,7 +231,16 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
-    /// <summary>Ends the calls that are past their deadline, marks the late ones, and closes an idle or old stream.</summary>
+    /// <summary>Resets the stream if nobody waits for it any more, because a hung node would never end it.</summary>
+    private void OnTimer(IDisposable stream)
+    {
+        bool isUseless;
+        lock (_gate) isUseless = !_isReady || (_isClosing && _open.Values.All(call => call.HasEnded));
+        if (isUseless) stream.Dispose();
+        else Check();
+    }
+
+    /// <summary>Ends the calls that are past their deadline, marks the late ones, and closes an idle, stuck or old stream.</summary>
     private void Check()
     {
         lock (_gate)
@@ -245,7 +256,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             }
 
             var isIdle = _open.Count == 0 && now - _lastCallAt >= maxIdleTime;
-            if (isIdle || Scheduler.Time.GetElapsedTime(_openedAt) >= s_maxAge)
+            var isStuck = _open.Values.Any(call => now - call.StartedAt >= maxIdleTime);
+            if (isIdle || isStuck || Scheduler.Time.GetElapsedTime(_openedAt) >= s_maxAge)
             {
                 // The stream takes no more calls, and ends when the open ones have their answers.
                 _isClosing = true;

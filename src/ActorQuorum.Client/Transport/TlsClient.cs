@@ -14,16 +14,21 @@ internal sealed record TlsSettingNames(string Authority, string Certificate, str
 /// <summary>TLS for connections to nodes: the trusted certificate authorities and the client certificate.</summary>
 internal sealed class TlsClient
 {
-    private readonly X509ChainPolicy? _trust;
-    private readonly SslStreamCertificateContext? _certificate;
+    // A new connection uses the files as they are then, so that they can be renewed while the program runs.
+    private readonly ReloadedFiles<X509ChainPolicy>? _trust;
+    private readonly ReloadedFiles<SslStreamCertificateContext>? _certificate;
     private readonly TlsSettingNames _names;
 
-    private TlsClient(X509ChainPolicy? trust, SslStreamCertificateContext? certificate, TlsSettingNames names) =>
-        (_trust, _certificate, _names) = (trust, certificate, names);
+    private TlsClient(ReloadedFiles<X509ChainPolicy>? trust, ReloadedFiles<SslStreamCertificateContext>? certificate, TlsSettingNames names)
+    {
+        _trust = trust;
+        _certificate = certificate;
+        _names = names;
+    }
 
     public bool HasCertificate => _certificate is not null;
 
-    public DateTime? CertificateEnd => _certificate?.GetEnd();
+    public DateTime? CertificateEnd => _certificate?.Current.GetEnd();
 
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
@@ -41,7 +46,7 @@ internal sealed class TlsClient
                 : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
             certificate is null
                 ? null
-                : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password)),
+                : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password), key),
             names);
     }
 
@@ -52,17 +57,8 @@ internal sealed class TlsClient
         var stream = new SslStream(connection);
         try
         {
-            await stream.AuthenticateAsClientAsync(
-                new SslClientAuthenticationOptions
-                {
-                    TargetHost = host,
-                    ApplicationProtocols = [SslApplicationProtocol.Http2],
-                    ClientCertificateContext = _certificate,
-                    CertificateChainPolicy = _trust,
-                    RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                        (validationError = Validate(host, certificate, chain, errors)) is null,
-                },
-                cancellationToken).ConfigureAwait(false);
+            await stream.AuthenticateAsClientAsync(CreateOptions(host, error => validationError = error), cancellationToken)
+                .ConfigureAwait(false);
             return stream;
         }
         catch (Exception e)
@@ -75,11 +71,27 @@ internal sealed class TlsClient
         }
     }
 
-    private static T Read<T>(string setting, string path, Func<string, T> read)
+    /// <summary><paramref name="onRefused"/> gets the reason if the server's certificate is refused.</summary>
+    public SslClientAuthenticationOptions CreateOptions(string host, Action<string>? onRefused = null) => new()
+    {
+        TargetHost = host,
+        ApplicationProtocols = [SslApplicationProtocol.Http2],
+        ClientCertificateContext = _certificate?.Current,
+        CertificateChainPolicy = _trust?.Current,
+        RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
+        {
+            var error = Validate(host, certificate, chain, errors);
+            if (error is not null) onRefused?.Invoke(error);
+            return error is null;
+        },
+    };
+
+    private static ReloadedFiles<T> Read<T>(string setting, string path, Func<string, T> read, string? keyPath = null)
+        where T : class
     {
         try
         {
-            return read(path);
+            return new(keyPath is null ? [path] : [path, keyPath], () => read(path), onReload: static _ => { }, TimeProvider.System);
         }
         catch (Exception e) when (CertificateFile.IsUnreadable(e))
         {

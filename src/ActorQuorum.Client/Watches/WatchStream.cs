@@ -17,6 +17,9 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
 {
     private const int MaxUnconfirmed = 1024;
 
+    /// <summary>Stands for a ping among the unconfirmed watches.</summary>
+    private const long PingId = long.MinValue;
+
     /// <summary>Beyond this many in a client, a stream with an old token moves all its watches to a new connection.</summary>
     private const int MaxSplitOffStreams = 64;
 
@@ -33,6 +36,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     private readonly Queue<long> _unconfirmed = new();
 
     private readonly ChangeSignal _hasRequests = new();
+    private readonly StreamPulse _pulse = new();
     private long _lastId;
     private bool _isRunning;
 
@@ -96,37 +100,37 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     private async Task RunAsync()
     {
         Activity.Current = null;
+        var route = new StreamRoute(endpoints, usesWatchLink: true);
         while (true)
         {
-            foreach (var endpoint in endpoints.InOrder().ToList())
+            var serving = ServeAsync(route);
+            await serving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            route.OnFailed();
+            lock (buffers.Gate)
             {
-                var serving = ServeAsync(endpoint);
-                await serving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-                lock (buffers.Gate)
-                {
-                    HandleEnd(endpoint, serving.Exception?.InnerException);
-                    _isRunning = _watches.Count > 0;
-                    if (!_isRunning && _isSplitOff) buffers.SplitOffStreams--;
-                    if (!_isRunning) return;
-                }
-
-                await Task.Delay(WatchProtocol.RetryDelay, Scheduler.Time).AnyContext();
+                HandleEnd(route.Endpoint, serving.Exception?.InnerException);
+                _isRunning = _watches.Count > 0;
+                if (!_isRunning && _isSplitOff) buffers.SplitOffStreams--;
+                if (!_isRunning) return;
             }
+
+            await route.MoveOnAsync(CancellationToken.None).AnyContext();
         }
     }
 
     /// <summary>Returns when the connection has failed, or is of no further use.</summary>
-    private async Task ServeAsync(Endpoint endpoint)
+    private async Task ServeAsync(StreamRoute route)
     {
         using var ended = new CancellationTokenSource();
-        using var call = endpoint.WatchCalls.AsyncDuplexStreamingCall(
+        using var call = route.Begin().AsyncDuplexStreamingCall(
             EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: ended.Token));
         var sending = SendAsync(call.RequestStream, ended);
+        var ticking = TickAsync(ended);
         try
         {
             while (await call.ResponseStream.MoveNext(CancellationToken.None).AnyContext())
                 lock (buffers.Gate)
-                    if (!TryHandle(endpoint, call.ResponseStream.Current))
+                    if (!TryHandle(route.Endpoint, call.ResponseStream.Current))
                         return;
         }
         finally
@@ -134,8 +138,26 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
             await ended.SignalAsync().AnyContext();
 
             // A write fails only if the stream has failed, and the read reports that.
-            await sending.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(sending, ticking).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
+    }
+
+    /// <summary>Ends the stream if its node is silent. A stream without watches is left alone.</summary>
+    private async Task TickAsync(CancellationTokenSource ended)
+    {
+        for (var isSilent = false; !isSilent;)
+        {
+            await Task.Delay(StreamPulse.Period, Scheduler.Time, ended.Token).AnyContext();
+            lock (buffers.Gate)
+            {
+                if (_watches.Count == 0) continue;
+                _pulse.OnTick();
+                _hasRequests.Set();
+                isSilent = _pulse.IsSilent;
+            }
+        }
+
+        await ended.SignalAsync().AnyContext();
     }
 
     private async Task SendAsync(IClientStreamWriter<WatchRequest> requests, CancellationTokenSource ended)
@@ -161,6 +183,12 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         {
             if (_isSplitOff && _watches.Count == 0) return null;
             List<WatchRequest> batch = [];
+            if (_pulse.TryBeginPing())
+            {
+                _unconfirmed.Enqueue(PingId);
+                batch.Add(StreamPulse.Ping);
+            }
+
             while (batch.Count < MaxUnconfirmed && _toCancel.TryDequeue(out var id))
                 batch.Add(new() { CancelRequest = new() { WatchId = id } });
             while (_unconfirmed.Count < MaxUnconfirmed && _toCreate.TryDequeue(out var watch))
@@ -193,6 +221,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
         var id = response.Created ? _unconfirmed.Dequeue() : response.WatchId;
+        _pulse.OnResponse(isPong: id == PingId);
         if (response.Created && _unconfirmed.Count == MaxUnconfirmed / 2) _hasRequests.Set();
         if (!_byId.TryGetValue(id, out var watch)) return true;
         if (response.Canceled)
@@ -252,6 +281,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     {
         foreach (var watch in _byId.Values) watch.Id = 0;
         _byId.Clear();
+        _pulse.OnEnded(resumes: kind != WatchKind.Unbroken);
         if (error is ObjectDisposedException)
         {
             FailAll(_ => new ObjectDisposedException(nameof(QuorumClient)));

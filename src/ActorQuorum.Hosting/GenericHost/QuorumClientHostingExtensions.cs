@@ -21,16 +21,18 @@ public static class QuorumClientHostingExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connection);
-        var text = connection.AsSpan().ContainsAny(':', '=') ? connection : builder.Configuration.GetConnectionString(connection);
-        if (string.IsNullOrEmpty(text))
+        var configuration = builder.Configuration;
+        if (string.IsNullOrEmpty(ReadText()))
         {
             throw new ArgumentException(
                 $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
                 + $"or the variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
         }
 
-        builder.Services.AddQuorumClient(text);
+        builder.Services.AddQuorumClient(Follow(() => QuorumClientOptions.Parse(ReadText() ?? "")));
         return builder;
+
+        string? ReadText() => connection.AsSpan().ContainsAny(':', '=') ? connection : configuration.GetConnectionString(connection);
     }
 
     /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
@@ -45,12 +47,7 @@ public static class QuorumClientHostingExtensions
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, IConfigurationSection section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        if (section.Value is [_, ..] text) return services.AddQuorumClient(text);
-        var settings = section.GetChildren().Select(child => (child.Key, GetText(child)));
-        return services.AddQuorumClient(ConnectionString.Read(settings, $"The configuration section '{section.Path}'"));
-
-        static string? GetText(IConfigurationSection setting) =>
-            setting.Value is [_, ..] value ? value : string.Join(',', setting.GetChildren().Select(item => item.Value));
+        return services.AddQuorumClient(Follow(() => Read(section)));
     }
 
     /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
@@ -72,5 +69,33 @@ public static class QuorumClientHostingExtensions
         HostedQuorum.AddTo(services);
         services.TryAddSingleton(provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumStore)));
         return services;
+    }
+
+    private static QuorumClientOptions Read(IConfigurationSection section)
+    {
+        if (section.Value is [_, ..] text) return QuorumClientOptions.Parse(text);
+        var settings = section.GetChildren().Select(child => (child.Key, GetText(child)));
+        return ConnectionString.Read(settings, $"The configuration section '{section.Path}'");
+
+        static string? GetText(IConfigurationSection setting) =>
+            setting.Value is [_, ..] value ? value : string.Join(',', setting.GetChildren().Select(item => item.Value));
+    }
+
+    /// <summary>Reads the settings now, and again for each login, so that a password can change while the program runs.</summary>
+    private static QuorumClientOptions Follow(Func<QuorumClientOptions> read)
+    {
+        return read() with { ReadAgain = TryRead };
+
+        QuorumClientOptions? TryRead()
+        {
+            try
+            {
+                return read();
+            }
+            catch (Exception e) when (e is ArgumentException or ObjectDisposedException)
+            {
+                return null;
+            }
+        }
     }
 }

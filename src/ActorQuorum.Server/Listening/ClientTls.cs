@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Configuration;
-using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,4 @@
-using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Tests.Platform;
 

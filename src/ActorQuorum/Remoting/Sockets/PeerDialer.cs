@@ -4,8 +4,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Tls;
 using Akka.Actor;
 using Akka.Remote.Transport;
 

@@ -1,6 +1,5 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Akka.Configuration;
 

@@ -1,6 +1,4 @@
-using ActorQuorum.Tls;
-
-namespace ActorQuorum.Platform.Certificates;
+namespace ActorQuorum.Tls;
 
 /// <summary>
 /// A value that is loaded from files and reloaded when one of them changes, so that certificates can be renewed without a restart.
@@ -73,11 +71,16 @@ internal sealed class ReloadedFiles<T>
         {
             try
             {
+                // A named pipe has no length, and opening it would block.
+                var file = new FileInfo(path);
+                var target = (FileInfo?)file.ResolveLinkTarget(returnFinalTarget: true) ?? file;
+                if (target is { Exists: true, Length: 0 }) return default;
+
                 // Open the file in order to follow symbolic links. Kubernetes updates a mounted secret by changing a link's target.
-                using var file = File.OpenHandle(path);
-                return new(File.GetLastWriteTimeUtc(file), RandomAccess.GetLength(file));
+                using var opened = File.OpenHandle(path);
+                return new(File.GetLastWriteTimeUtc(opened), RandomAccess.GetLength(opened));
             }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException or NotSupportedException or ArgumentException)
             {
                 return default;
             }

@@ -1,0 +1,65 @@
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Client.Watches;
+
+/// <summary>
+/// Decides when a stream of watches sends a ping, and when its node counts as silent. The pings also keep a proxy from cutting a quiet
+/// stream. It counts ticks instead of time, so that a pause of this process does not count against the node.
+/// </summary>
+internal sealed class StreamPulse
+{
+    private const int TicksPerPing = 2;
+    private const int MinPatience = 5;
+    private const int MaxPatience = 320;
+
+    private int _patience = MinPatience;
+    private int _quietTicks;
+    private int _ticksSincePing;
+    private bool _awaitsPong;
+    private bool _hasHeard;
+
+    public static TimeSpan Period { get; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// A watch that every release, and etcd, refuses at once without ending the stream. A request for progress can stay unanswered, and
+    /// costs the node time for each watch.
+    /// </summary>
+    public static WatchRequest Ping { get; } = new()
+    {
+        CreateRequest = new() { Key = ByteString.CopyFrom(1), RangeEnd = ByteString.CopyFrom(1), StartRevision = -1 },
+    };
+
+    public bool IsSilent => _quietTicks >= (_hasHeard ? _patience : MinPatience);
+
+    public void OnTick()
+    {
+        _quietTicks++;
+        _ticksSincePing++;
+    }
+
+    public bool TryBeginPing()
+    {
+        if (_awaitsPong || _ticksSincePing < TicksPerPing) return false;
+        _ticksSincePing = 0;
+        _awaitsPong = true;
+        return true;
+    }
+
+    public void OnResponse(bool isPong)
+    {
+        _quietTicks = 0;
+        _hasHeard = true;
+        if (!isPong) return;
+        _awaitsPong = false;
+        _patience = MinPatience;
+    }
+
+    /// <summary>A node that fell silent may have been sending a huge response. The next attempt gets more time, until a pong.</summary>
+    public void OnEnded(bool resumes)
+    {
+        if (resumes && IsSilent && _hasHeard) _patience = Math.Min(2 * _patience, MaxPatience);
+        _quietTicks = _ticksSincePing = 0;
+        _awaitsPong = _hasHeard = false;
+    }
+}
