@@ -41,6 +41,9 @@ internal sealed class ClientGateway : IStoreGateway
     private readonly Func<ByteString, CommandResult> _readAnswer;
     private long _term;
 
+    /// <summary>Each failed renewal without the pool moves the next one to another endpoint, or to another address of it.</summary>
+    private uint _blockingFailures;
+
     public ClientGateway(EndpointGroup endpoints, TimeSpan timeout, WatchBuffers? buffers = null)
     {
         _endpoints = endpoints;
@@ -56,6 +59,16 @@ internal sealed class ClientGateway : IStoreGateway
     public QuorumException? Outage => _endpoints.LastFailure is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;
+
+    public bool TryKeepAliveWithoutPool(long id, TimeSpan timeout)
+    {
+        var failures = Volatile.Read(ref _blockingFailures);
+        var count = (uint)_endpoints.Endpoints.Count;
+        var endpoint = _endpoints.Endpoints[(int)(failures % count)];
+        if (endpoint.TryKeepAliveWithoutPool(id, failures / count, timeout)) return true;
+        Interlocked.CompareExchange(ref _blockingFailures, failures + 1, failures);
+        return false;
+    }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         _starts.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);

@@ -85,7 +85,7 @@ public sealed class QuorumLock : IAsyncDisposable
 
     private void ReportLoss()
     {
-        if (Volatile.Read(ref _isReleased) == 0) _ = _lost.SignalAsync();
+        if (Volatile.Read(ref _isReleased) == 0) _session.Lease.SignalNow(_lost);
     }
 
     private bool TryBeginRelease() => Interlocked.Exchange(ref _isReleased, 1) == 0;

@@ -6,12 +6,13 @@ namespace ActorQuorum.Locks;
 
 /// <summary>
 /// A lease that is renewed until it is disposed. The TTL is measured from when the last successful request was sent, so this process
-/// stops relying on the lease before the cluster expires it, even if the connection is down.
+/// stops relying on the lease before the cluster expires it, even if the connection is down. Its deadlines need no pool thread.
 /// </summary>
 internal sealed class RenewedLease : IAsyncDisposable
 {
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
+    private const double OverdueAfterIntervals = 1.25;
 
     // The leader's clock may run faster than the local clock, so treat the lease as lost slightly early.
     private const double LostAfter = 0.9;
@@ -21,10 +22,13 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_revokeTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_maxSignalWait = TimeSpan.FromMilliseconds(500);
 
     private readonly QuorumLeases _leases;
     private readonly TimeSpan _timeToLive;
     private readonly TimeProvider _time;
+    private readonly TimeProvider _deadlineTime;
+    private readonly BackupRenewal? _backup;
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
@@ -33,11 +37,20 @@ internal sealed class RenewedLease : IAsyncDisposable
     private long _sentAt;
     private bool _isLost;
     private bool _wasAtRisk;
+    private volatile bool _isDisposing;
 
     private RenewedLease(QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time)
     {
         (_leases, Id, _timeToLive, _sentAt, _time) = (leases, id, timeToLive, sentAt, time);
-        (_atRisk, _lost) = (new(Timeout.InfiniteTimeSpan, time), new(Timeout.InfiniteTimeSpan, time));
+        _deadlineTime = IsInRealTime ? UrgentTime.Instance : time;
+        _atRisk = new(Timeout.InfiniteTimeSpan, _deadlineTime);
+        _lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);
+        if (IsInRealTime)
+        {
+            _backup = new(RenewWithoutPool);
+            _lost.Token.UnsafeRegister(static backup => ((BackupRenewal)backup!).Dispose(), _backup);
+        }
+
         SetTimers();
         _renewalTask = RenewAsync();
     }
@@ -88,6 +101,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <summary>Why the last keep-alive failed.</summary>
     public string Reason { get; private set; } = "no answer to keep-alives";
 
+    private bool IsInRealTime => _time == TimeProvider.System;
+
     private TimeSpan RenewInterval => _timeToLive * RenewAfter is var pause && pause < s_maxRenewInterval ? pause : s_maxRenewInterval;
 
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
@@ -118,7 +133,17 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// delay the notification of other locks.
     /// </summary>
     public CancellationTokenRegistration CancelWhenLost(CancellationTokenSource source) =>
-        _lost.Token.UnsafeRegister(static source => _ = ((CancellationTokenSource)source!).SignalAsync(), source);
+        _lost.Token.UnsafeRegister(source => Signal((CancellationTokenSource)source!), source);
+
+    /// <summary>Cancels a holder's token before it returns. The callbacks run on another thread.</summary>
+    public void SignalNow(CancellationTokenSource source)
+    {
+        if (source.IsCancellationRequested) return;
+        Signal(source);
+
+        // CancelAsync marks the token at once, but leaves its callbacks, and so all linked tokens, to the pool.
+        if (!SpinWait.SpinUntil(() => source.IsCancellationRequested, s_maxSignalWait)) _ = source.SignalAsync();
+    }
 
     /// <summary>Resets <see cref="AtRisk"/> and <see cref="WasAtRisk"/>, so that an outage in the past does not stop new work.</summary>
     public void ResetRisk()
@@ -126,7 +151,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         lock (_gate)
         {
             if (!WasAtRisk || !IsValid) return;
-            (_wasAtRisk, _atRisk) = (false, new(GetTimeUntil(AtRiskAfter), _time));
+            (_wasAtRisk, _atRisk) = (false, new(GetTimeUntil(AtRiskAfter), _deadlineTime));
         }
     }
 
@@ -141,6 +166,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         var isValid = IsValid;
+        _isDisposing = isValid;
         await _lost.SignalAsync().AnyContext();
         await _stop.SignalAsync().AnyContext();
         await _renewalTask.AnyContext();
@@ -154,6 +180,31 @@ internal sealed class RenewedLease : IAsyncDisposable
         {
             // The lease will expire on its own.
         }
+    }
+
+    private static void CancelUnlessDisposed(CancellationTokenSource source)
+    {
+        try
+        {
+            source.Cancel();
+        }
+        catch (ObjectDisposedException)
+        {
+            // A caller has stopped waiting for a lock in the meantime.
+        }
+    }
+
+    /// <summary>During a disposal, each token must be marked before the revocation lets the next holder in.</summary>
+    private void Signal(CancellationTokenSource source)
+    {
+        if (IsInRealTime && !_isDisposing) UrgentThreads.Run(() => CancelUnlessDisposed(source));
+        else _ = source.SignalAsync();
+    }
+
+    private bool RenewWithoutPool()
+    {
+        var begunAt = _time.GetTimestamp();
+        return IsValid && _leases.TryKeepAliveWithoutPool(Id, RenewInterval) && TryRenew(begunAt);
     }
 
     private async Task RenewAsync()
@@ -196,17 +247,18 @@ internal sealed class RenewedLease : IAsyncDisposable
         lock (_gate)
         {
             if (!IsValid) return false;
-            (_wasAtRisk, _sentAt) = (WasAtRisk, sentAt);
+            _wasAtRisk = WasAtRisk;
+            _sentAt = Math.Max(_sentAt, sentAt);
+            SetTimers();
+            return true;
         }
-
-        SetTimers();
-        return true;
     }
 
     private void SetTimers()
     {
         _atRisk.CancelAfter(GetTimeUntil(AtRiskAfter));
         _lost.CancelAfter(GetTimeUntil(LostAfter));
+        _backup?.StepInAfter(GetTimeUntil(OverdueAfterIntervals * RenewInterval / _timeToLive));
     }
 
     private long GetTimestamp(double ttlFraction) => _sentAt + (long)(_timeToLive.TotalSeconds * ttlFraction * _time.TimestampFrequency);

@@ -33,6 +33,9 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>Why no node accepts requests at the moment, or null. It explains a request that its caller has given up.</summary>
     QuorumException? Outage => null;
 
+    /// <summary>Makes one attempt to renew a lease on the calling thread. Returns false if it fails, or the gateway cannot.</summary>
+    bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => false;
+
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 

@@ -101,6 +101,9 @@ public sealed class QuorumLeases
         return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(answer).Payload.Span).Leases.Select(lease => lease.ID)];
     }
 
+    /// <inheritdoc cref="IStoreGateway.TryKeepAliveWithoutPool"/>
+    internal bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => _gateway.TryKeepAliveWithoutPool(id, timeout);
+
     /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
     /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>
     internal static long NewLeaseId() => (long)(Scheduler.NewId() >> 1) | (1L << 62);

@@ -7,17 +7,14 @@ using Akka.Event;
 
 namespace ActorQuorum.AkkaHosting.Discovery;
 
-/// <summary>Keeps an endpoint in the store until the actor system shuts down. It registers again whenever its lease is lost.</summary>
+/// <summary>Keeps an endpoint in the store until the actor system shuts down.</summary>
 #pragma warning disable CA1001 // The registration ends with the actor system, and the token source holds only memory.
 internal sealed class ServiceRegistration(ActorSystem system, string service, ServiceEndpoint endpoint, TimeSpan timeToLive)
 #pragma warning restore CA1001
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
-
     private readonly QuorumStore _store = QuorumSetup.GetStore(system);
     private readonly string _prefix = ServiceEndpoint.GetPrefix(service);
     private readonly CancellationTokenSource _stopping = new();
-    private bool _hasLoggedFailure;
 
     public void Start()
     {
@@ -31,36 +28,13 @@ internal sealed class ServiceRegistration(ActorSystem system, string service, Se
         });
     }
 
-    private async Task RunAsync()
+    private Task RunAsync()
     {
-        while (!_stopping.IsCancellationRequested)
+        var key = string.Create(CultureInfo.InvariantCulture, $"{_prefix}{QuorumLeases.NewLeaseId():x}");
+        return new LeasedKey(_store, key, endpoint.ToBytes(), timeToLive, QuorumSetup.GetLockOptions(system).Time)
         {
-            try
-            {
-                await HoldAsync().ConfigureAwait(false);
-            }
-            catch (QuorumException error) when (!_hasLoggedFailure)
-            {
-                _hasLoggedFailure = true;
-                system.Log.Warning("Cannot register this process under {0} in the quorum, retrying: {1}", _prefix, error.Message);
-            }
-            catch (Exception error) when (error is QuorumException or OperationCanceledException)
-            {
-                // The failure is already logged, the lease is lost, or the system is stopping.
-            }
-
-            await Task.Delay(s_retryPause, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private async Task HoldAsync()
-    {
-        var time = QuorumSetup.GetLockOptions(system).Time;
-        await using var lease = await RenewedLease.GrantAsync(_store.Leases, timeToLive, time).ConfigureAwait(false);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, lease.Lost);
-        var key = string.Create(CultureInfo.InvariantCulture, $"{_prefix}{lease.Id:x}");
-        await _store.PutAsync(key, endpoint.ToBytes(), lease.Id, end.Token).ConfigureAwait(false);
-        _hasLoggedFailure = false;
-        await Task.Delay(Timeout.InfiniteTimeSpan, end.Token).ConfigureAwait(false);
+            Failed = error =>
+                system.Log.Warning("Cannot register this process under {0} in the quorum, retrying: {1}", _prefix, error.Message),
+        }.KeepAsync(_stopping.Token);
     }
 }

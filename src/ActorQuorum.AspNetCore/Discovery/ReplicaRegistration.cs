@@ -12,8 +12,6 @@ internal sealed class ReplicaRegistration(
     QuorumStore store, string service, QuorumRegistrationOptions options, IServer? server, ILogger log)
     : IHostedLifecycleService, IDisposable
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
-
     private readonly Bytes _key = $"{ServiceKeys.GetPrefix(service)}{Guid.NewGuid()}";
     private readonly CancellationTokenSource _stop = new();
     private Task? _running;
@@ -44,41 +42,13 @@ internal sealed class ReplicaRegistration(
 
     public void Dispose() => _stop.Cancel();
 
-    private async Task RunAsync(string addresses)
+    private Task RunAsync(string addresses) => new LeasedKey(store, _key, addresses, options.TimeToLive, TimeProvider.System)
     {
-        QuorumError? reported = null;
-        while (!_stop.IsCancellationRequested)
-        {
-            try
-            {
-                await HoldAsync(addresses).ConfigureAwait(false);
-                reported = null;
-            }
-            catch (QuorumException error)
-            {
-                if (error.Error != reported)
-                    log.LogWarning("Cannot register as {Service}, and will try again: {Reason}", service, error.Message);
-                reported = error.Error;
-            }
-
-            await Task.Delay(s_retryPause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    /// <summary>Returns when the key or its lease is lost, or the host stops. The next lease takes over the same key.</summary>
-    private async Task HoldAsync(string addresses)
-    {
-        var lease = await RenewedLease.GrantAsync(store.Leases, options.TimeToLive, TimeProvider.System).ConfigureAwait(false);
-        await using var revoking = lease.ConfigureAwait(false);
-        await store.PutAsync(_key, addresses, lease.Id).ConfigureAwait(false);
-        log.LogInformation("This replica of {Service} is registered at {Addresses}", service, addresses);
-        var deleted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        new HeldKeys(store, lease).Add(_key.ToByteString(), deleted.SetResult);
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, _stop.Token);
-        await deleted.Task.WaitAsync(ended.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_stop.IsCancellationRequested) await LeaveAsync().ConfigureAwait(false);
-        else log.LogWarning("This replica of {Service} has lost its registration, and will renew it", service);
-    }
+        Stored = () => log.LogInformation("This replica of {Service} is registered at {Addresses}", service, addresses),
+        Lost = () => log.LogWarning("This replica of {Service} has lost its registration, and will renew it", service),
+        Failed = error => log.LogWarning("Cannot register as {Service}, and will try again: {Reason}", service, error.Message),
+        LeavingAsync = LeaveAsync,
+    }.KeepAsync(_stop.Token);
 
     /// <summary>A delete is retried for longer than the revocation of the lease, so it outlasts an election.</summary>
     private async Task LeaveAsync()

@@ -147,6 +147,10 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
+    /// <summary>Renews a lease with the current token. A token that is in use does not expire by default.</summary>
+    public bool TryKeepAliveWithoutPool(long id, uint dialNumber, TimeSpan timeout) =>
+        !Volatile.Read(ref _isDisposed) && BlockingKeepAlive.TrySend(_dialer, dialNumber, Login?.Token, id, timeout);
+
     /// <summary>Returns the text of a status, followed by the reason if the node has sent one.</summary>
     public static string GetMessage(RpcException e) =>
         e.Status.Detail.Length == 0 ? $"gRPC status {e.StatusCode}"

@@ -29,6 +29,8 @@ internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints
 
     private static bool IsObserved => s_spans.HasListeners() || s_duration.Enabled;
 
+    public bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => inner.TryKeepAliveWithoutPool(id, timeout);
+
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => IsObserved
         ? ObserveAsync(command, consistency: null, cancellationToken)
         : inner.ProposeAsync(command, cancellationToken);

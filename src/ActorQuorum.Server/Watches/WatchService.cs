@@ -6,6 +6,7 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Auth;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
@@ -21,7 +22,11 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         if (IServedNode.Of(node) is not { } watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
         var http = context.GetHttpContext();
-        using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys), time);
+        string? user = null;
+        using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
+        {
+            CheckUser = () => ThrowIfDeleted(user),
+        };
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var output = new WatchOutput(answers, http.Response.BodyWriter, time, cancellation.Token)
         {
@@ -41,12 +46,20 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         }
     }
 
-    private string? GetAccessError(ServerCallContext context, KeyInterval keys)
+    /// <summary>A watch outlives its token and its permission, as in etcd, but not its user.</summary>
+    private void ThrowIfDeleted(string? user)
+    {
+        if (user is [_, ..] && access.State is { IsEnabled: true } auth && !auth.Users.ContainsKey(user))
+            throw AuthRefusal.BadToken.ToException();
+    }
+
+    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref string? user)
     {
         var early = access.EarlyRefusals;
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
+            if (string.IsNullOrEmpty(user)) user = access.GetCaller(context).User;
             return null;
         }
         catch (RpcException error) when (early.Includes(error.Status))

@@ -66,6 +66,9 @@ internal sealed class WatchStream : IDisposable
         TimeProvider time) =>
         (_node, _hub, _options, _events, _getAccessError, _time) = (node, hub, options, events, getAccessError, time);
 
+    /// <summary>Called before events are sent. It throws to end the stream.</summary>
+    public Action? CheckUser { get; init; }
+
     /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
     public async Task EnqueueAsync(WatchRequest request, CancellationToken cancellationToken)
     {
@@ -211,6 +214,7 @@ internal sealed class WatchStream : IDisposable
                 return;
             }
 
+            CheckUser?.Invoke();
             if (_changes.Count > 0 && !await (_changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendRevisionAsync(watch)))
             {
                 (watch.Changes.Next, state) = (next, WatchState.Behind);

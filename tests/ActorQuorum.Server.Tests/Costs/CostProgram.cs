@@ -24,7 +24,7 @@ internal static class CostProgram
     private static int s_lastKey;
 
     /// <param name="args">An empty directory for the nodes.</param>
-    public static void Main(string[] args)
+    public static void Run(string[] args)
     {
         // The lone node keeps almost no values or log entries in memory. These caches have limits, and would hide the cost of a key.
         StorageOptions uncached = new() { CacheSizeBytes = 0, LogMemoryBytes = 16 << 10, ValueBatchBytes = 4 << 10 };

@@ -1,0 +1,58 @@
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>Keeps a key in the store while this process lives. It stores the key again if the key is deleted or its lease lost.</summary>
+internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeSpan timeToLive, TimeProvider time)
+{
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
+
+    public Action? Stored { get; init; }
+
+    public Action? Lost { get; init; }
+
+    /// <summary>Reports a failed attempt, unless the previous one had the same kind of error.</summary>
+    public Action<QuorumException>? Failed { get; init; }
+
+    /// <summary>Runs at the stop if the key is in the store, before its lease is revoked.</summary>
+    public Func<Task>? LeavingAsync { get; init; }
+
+    public async Task KeepAsync(CancellationToken stop)
+    {
+        QuorumError? reported = null;
+        while (!stop.IsCancellationRequested)
+        {
+            try
+            {
+                await HoldAsync(stop).AnyContext();
+                reported = null;
+            }
+            catch (QuorumException error)
+            {
+                if (error.Error != reported) Failed?.Invoke(error);
+                reported = error.Error;
+            }
+            catch (OperationCanceledException)
+            {
+                // The lease was lost, or the process began to stop, before the key was stored.
+            }
+
+            await Task.Delay(s_retryPause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>Returns when the key or its lease is lost, or at the stop. The next lease takes over the same key.</summary>
+    private async Task HoldAsync(CancellationToken stop)
+    {
+        await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time).AnyContext();
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, stop);
+        await store.PutAsync(key, value, lease.Id, ended.Token).AnyContext();
+        Stored?.Invoke();
+        var deleted = new ChangeSignal();
+        new HeldKeys(store, lease).Add(key.ToByteString(), deleted.Set);
+        await deleted.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stop.IsCancellationRequested) Lost?.Invoke();
+        else if (LeavingAsync is not null) await LeavingAsync().AnyContext();
+    }
+}

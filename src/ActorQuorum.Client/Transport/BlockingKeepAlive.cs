@@ -1,0 +1,122 @@
+using System.Buffers.Binary;
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Text;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using Google.Protobuf;
+
+namespace ActorQuorum.Client.Transport;
+
+/// <summary>
+/// Renews a lease with one gRPC call on a blocking socket of its own. .NET's HTTP/2 client needs the thread pool, so this class writes
+/// the few frames itself (RFC 9113). It decodes no headers: a call without the expected message has failed.
+/// </summary>
+internal static class BlockingKeepAlive
+{
+    private const int FrameHeaderBytes = 9;
+    private const int MaxFrameBytes = 16 << 10;
+    private const int MessageHeaderBytes = 5;
+    private const byte CallStream = 1;
+
+    // The flags of frames.
+    private const byte EndStream = 1;
+    private const byte Acknowledges = 1;
+    private const byte EndHeaders = 4;
+    private const byte Padded = 8;
+
+    private enum Frame : byte
+    {
+        Data = 0,
+        Headers = 1,
+        Reset = 3,
+        Settings = 4,
+    }
+
+    public static bool TrySend(Dialer dialer, uint dialNumber, string? token, long id, TimeSpan timeout)
+    {
+        try
+        {
+            using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+            using var deadline = UrgentTime.Instance.CreateTimer(_ => socket.Dispose(), null, timeout, Timeout.InfiniteTimeSpan);
+            var host = dialer.Url.IdnHost;
+            socket.Connect(Dialer.Rotate(Dns.GetHostAddresses(host), dialNumber), dialer.Url.Port);
+            using Stream stream = dialer.Tls is null ? new NetworkStream(socket) : new SslStream(new NetworkStream(socket));
+            (stream as SslStream)?.AuthenticateAsClient(dialer.Tls!.CreateOptions(host));
+            stream.Write(EncodeCall(dialer.Url, token, new LeaseKeepAliveRequest { ID = id }.ToByteArray()));
+            var answer = LeaseKeepAliveResponse.Parser.ParseFrom(ReadMessage(stream));
+            return answer.ID == id && answer.TTL > 0;
+        }
+#pragma warning disable CA1031 // No failure of the network or of TLS may end the process from a background thread.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return false;
+        }
+    }
+
+    private static byte[] EncodeCall(Uri url, string? token, byte[] request)
+    {
+        byte[] headers =
+        [
+            .. EncodeHeader(":method", "POST"),
+            .. EncodeHeader(":scheme", url.Scheme),
+            .. EncodeHeader(":authority", url.Authority),
+            .. EncodeHeader(":path", "/etcdserverpb.Lease/LeaseKeepAlive"),
+            .. EncodeHeader("content-type", "application/grpc"),
+            .. EncodeHeader("te", "trailers"),
+            .. EncodeHeader("hasleader", "true"),
+            .. token is null ? [] : EncodeHeader("authorization", token),
+        ];
+        return
+        [
+            .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8,
+            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, []),
+            .. EncodeFrame(Frame.Headers, EndHeaders, CallStream, headers),
+            .. EncodeFrame(Frame.Data, EndStream, CallStream, [0, 0, 0, 0, (byte)request.Length, .. request]),
+        ];
+    }
+
+    private static byte[] EncodeFrame(Frame type, byte flags, byte stream, byte[] payload) =>
+        [0, (byte)(payload.Length >> 8), (byte)payload.Length, (byte)type, flags, 0, 0, 0, stream, .. payload];
+
+    /// <summary>A literal header without indexing (RFC 7541 §6.2.2).</summary>
+    private static byte[] EncodeHeader(string name, string value) => [0, .. EncodeText(name), .. EncodeText(value)];
+
+    /// <summary>The length fills seven bits first, and continues as a varint (RFC 7541 §5.1).</summary>
+    private static byte[] EncodeText(string text)
+    {
+        const int FullPrefix = 127;
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        writer.Write((byte)Math.Min(text.Length, FullPrefix));
+        if (text.Length >= FullPrefix) writer.Write7BitEncodedInt(text.Length - FullPrefix);
+        writer.Write(Encoding.Latin1.GetBytes(text));
+        return bytes.ToArray();
+    }
+
+    /// <summary>Returns the call's first message, or no bytes if it has none.</summary>
+    private static byte[] ReadMessage(Stream stream)
+    {
+        var header = new byte[FrameHeaderBytes];
+        byte[] body = [];
+        while (true)
+        {
+            stream.ReadExactly(header);
+            var length = BinaryPrimitives.ReadUInt32BigEndian(header) >> 8;
+            var type = (Frame)header[3];
+            var flags = header[4];
+            if (body.Length + length > MaxFrameBytes) return [];
+            var payload = new byte[length];
+            stream.ReadExactly(payload);
+            if (type == Frame.Settings && flags != Acknowledges) stream.Write(EncodeFrame(Frame.Settings, Acknowledges, stream: 0, []));
+            if (type == Frame.Data) body = [.. body, .. (flags & Padded) == 0 ? payload : payload[1..^payload[0]]];
+            if (IsWholeMessage(body)) return body[MessageHeaderBytes..];
+            if (type == Frame.Reset || (type is Frame.Data or Frame.Headers && (flags & EndStream) != 0)) return [];
+        }
+    }
+
+    private static bool IsWholeMessage(byte[] body) =>
+        body.Length >= MessageHeaderBytes && BinaryPrimitives.ReadUInt32BigEndian(body.AsSpan(1)) == body.Length - MessageHeaderBytes;
+}

@@ -1,0 +1,112 @@
+using System.Net;
+using System.Net.Sockets;
+using ActorQuorum.Client;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Client.Watches;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Tests.Auth;
+using ActorQuorum.Stores;
+using Grpc.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
+
+namespace ActorQuorum.Server.Tests.Clients;
+
+/// <summary>Covers what the client's simulation replaces: HTTP/2, and the sources of credentials.</summary>
+public sealed class ReconnectionTests
+{
+    [Fact]
+    public async Task Running_calls_and_streams_outlive_the_replacement_of_their_connection()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        var dials = 0;
+        var dialer = new Dialer(new($"http://quorum.invalid:{IPEndPoint.Parse(rig.Server.Address).Port}"), null, TlsSettingNames.Default)
+        {
+            ResolveAsync = (_, _) =>
+            {
+                Interlocked.Increment(ref dials);
+                return Task.FromResult<IPAddress[]>([IPEndPoint.Parse(rig.Server.Address).Address]);
+            },
+        };
+        using var channel = new HttpChannel(dialer, tokens: null, maxAnswerBytes: null);
+        using var watch = channel.Calls.AsyncDuplexStreamingCall(EtcdMethods.Watch, null, default);
+        await PingAsync();
+        rig.Node.BlocksRequests = true;
+        using var running = AskStatus();
+        await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the call has arrived");
+
+        channel.Reconnect();
+        rig.Node.BlocksRequests = false;
+
+        await AskStatus().ResponseAsync;
+        await PingAsync();
+        running.ResponseAsync.IsFaulted.ShouldBeFalse();
+        dials.ShouldBe(2);
+
+        AsyncUnaryCall<StatusResponse> AskStatus() =>
+            channel.Calls.AsyncUnaryCall(EtcdMethods.Status, null, new(deadline: DateTime.UtcNow + Eventually.Deadline), new());
+
+        async Task PingAsync()
+        {
+            await watch.RequestStream.WriteAsync(StreamPulse.Ping);
+            (await watch.ResponseStream.MoveNext().InTime()).ShouldBeTrue();
+            (watch.ResponseStream.Current is { Created: true, Canceled: true }).ShouldBeTrue();
+        }
+    }
+
+    [Fact]
+    public async Task Each_connection_begins_with_the_next_address_of_a_name()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        IPAddress[] addresses = [IPAddress.IPv6Loopback, IPAddress.Loopback];
+        var dialer = new Dialer(new($"http://quorum.invalid:{((IPEndPoint)listener.LocalEndpoint).Port}"), null, TlsSettingNames.Default)
+        {
+            ResolveAsync = (_, _) => Task.FromResult(addresses),
+        };
+
+        await using var afterRefusal = await dialer.ConnectAsync(number: 0, default);
+
+        Dialer.Rotate(addresses, number: 3).ShouldBe([IPAddress.Loopback, IPAddress.IPv6Loopback]);
+    }
+
+    [Fact]
+    public async Task A_host_logs_in_with_the_password_that_its_configuration_has_now()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        await rig.Node.EnableAuthAsync();
+        var builder = Host.CreateEmptyApplicationBuilder(new());
+        Configure(TestUsers.Root.Password);
+        builder.AddQuorumClient("quorum");
+        using var host = builder.Build();
+        var store = host.Services.GetRequiredService<QuorumClient>().Store;
+        await store.PutAsync("a", "1");
+
+        await rig.Node.SetPasswordAsync("changed");
+        Configure("changed");
+
+        (await store.GetAsync("a")).ShouldNotBeNull();
+
+        void Configure(string password) =>
+            builder.Configuration["ConnectionStrings:quorum"] = $"{rig.Server.Address};RequestTimeout=60s;User=root;Password={password}";
+    }
+
+    [Fact]
+    public async Task A_deleted_user_gets_no_more_events()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.AddAliceAsync("own/");
+        var revision = await served.Store.PutAsync("own/secret", "first");
+        var store = served.Connect(";User=alice;Password=a").Store;
+        await using var watch = store.WatchAsync(StoreRange.Of("own/secret"), revision).GetAsyncEnumerator();
+        await watch.MoveNextAsync().AsTask().InTime();
+
+        await served.Node.ChangeAsync(new() { Kind = Kind.DeleteUser, User = "alice" });
+        await served.Store.PutAsync("own/secret", "second");
+
+        var error = await Should.ThrowAsync<QuorumException>(() => watch.MoveNextAsync().AsTask().InTime());
+        error.Cause.ShouldBe(FailureCause.NotPermitted);
+    }
+}

@@ -1,0 +1,14 @@
+using ActorQuorum.Server.Tests.Clients;
+using ActorQuorum.Server.Tests.Costs;
+
+namespace ActorQuorum.Server.Tests;
+
+/// <summary>Tests that limit the thread pool start this assembly as a program.</summary>
+internal static class Program
+{
+    public static void Main(string[] args)
+    {
+        if (args is [nameof(StarvedPoolTests), var scenario, var connection]) StarvedPoolTests.RunChild(scenario, connection);
+        else CostProgram.Run(args);
+    }
+}
