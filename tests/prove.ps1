@@ -21,6 +21,7 @@ foreach ($argument in $args -like '*=*') {
 $firstSeed = $options['seed'] ?? 1
 $seedCount = $options['seeds'] ?? [int]::MaxValue
 $moveSeeds = "$firstSeed..$([int]$firstSeed + ($options['seeds'] ?? 100) - 1)"
+$lastClientSeed = [int]$firstSeed + ($options['seeds'] ?? 500) - 1
 $minutes = $options['minutes'] ?? ($options['seeds'] ? [int]::MaxValue : 30)
 $pressed = $options['aq'] ?? "$runs/native/aq"
 
@@ -40,6 +41,7 @@ $proofs = [ordered]@{
     fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 9)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
+    client   = ('run', '--no-build', '--project', 'tests/ActorQuorum.ClientSimulation', '--', $firstSeed, $lastClientSeed), '^\d+ of \d+ seeds.*'
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'

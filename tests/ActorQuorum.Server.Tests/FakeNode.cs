@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Node;
@@ -130,8 +131,12 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
     {
         LastConsistency = consistency;
         if (MissesLeases) return Task.FromResult(Refusal.NoSuchLease.At(0));
-        return AnswerAsync(
-            () => _store.View.Query(query), cancellationToken, BlocksLinearizableQueries && consistency == Consistency.Linearizable);
+        var isBlocked = BlocksLinearizableQueries && consistency == Consistency.Linearizable;
+
+        // A status reads the alarms. A client asks for one whenever a call is slow, so that would make the count depend on the machine.
+        var isForStatus = consistency == Consistency.Serializable
+            && Command.TryDecode(query, out var kind, out _) && kind == CommandKind.Alarm;
+        return AnswerAsync(() => _store.View.Query(query), cancellationToken, isBlocked, isCounted: !isForStatus);
     }
 
     public ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -202,7 +207,8 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         return Task.FromResult<IReadOnlyList<MemberInfo>>([.. Members]);
     }
 
-    private async Task<CommandResult> AnswerAsync(Func<CommandResult> answer, CancellationToken cancellationToken, bool isBlocked = false)
+    private async Task<CommandResult> AnswerAsync(
+        Func<CommandResult> answer, CancellationToken cancellationToken, bool isBlocked = false, bool isCounted = true)
     {
         if (Failure is { } failure)
         {
@@ -225,7 +231,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
         lock (_gate)
         {
-            Requests++;
+            if (isCounted) Requests++;
             return answer();
         }
     }

@@ -36,7 +36,7 @@ public sealed class ServiceDiscoveryTests
     }
 
     [Fact]
-    public async Task An_endpoint_is_registered_again_after_its_lease_has_ended()
+    public async Task An_endpoint_is_registered_again_after_its_lease_or_its_key_is_gone()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
         var node = await quorum.LeaderAsync();
@@ -46,6 +46,10 @@ public sealed class ServiceDiscoveryTests
         (await node.Leases.RevokeAsync((await node.Leases.ListAsync()).Single())).ShouldBeTrue();
 
         await Eventually.ShouldBeAsync(async () => await client.FindAsync("carts") is ["a:1"], "the endpoint is back");
+
+        (await node.Store.DeleteAsync(StoreRange.StartingWith("akka-discovery/"))).ShouldBe(1);
+
+        await Eventually.ShouldBeAsync(async () => await client.FindAsync("carts") is ["a:1"], "the key is back");
     }
 
     [Fact]

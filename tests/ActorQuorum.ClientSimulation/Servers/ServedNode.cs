@@ -41,8 +41,9 @@ internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) :
 
     public int KeyCount => _view.State.View.Keys.Live;
 
+    /// <summary>The consistency only turns off the check of the revision, because a repeated write gets its first answer again.</summary>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        SendAsync(RequestKind.Command, Consistency.Linearizable, command, cancellationToken);
+        SendAsync(RequestKind.Command, Consistency.Serializable, command, cancellationToken);
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
         SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, cancellationToken);

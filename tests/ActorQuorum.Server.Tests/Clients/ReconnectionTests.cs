@@ -1,11 +1,15 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Client.Watches;
+using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Tests.Auth;
+using ActorQuorum.Server.Tests.Listening;
 using ActorQuorum.Stores;
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
@@ -42,7 +46,9 @@ public sealed class ReconnectionTests
 
         await AskStatus().ResponseAsync;
         await PingAsync();
-        running.ResponseAsync.IsFaulted.ShouldBeFalse();
+        watch.Dispose();
+        rig.Node.Release();
+        await running.ResponseAsync;
         dials.ShouldBe(2);
 
         AsyncUnaryCall<StatusResponse> AskStatus() =>
@@ -91,6 +97,49 @@ public sealed class ReconnectionTests
 
         void Configure(string password) =>
             builder.Configuration["ConnectionStrings:quorum"] = $"{rig.Server.Address};RequestTimeout=60s;User=root;Password={password}";
+    }
+
+    [Fact]
+    public async Task A_renewed_certificate_is_used_for_the_next_connection()
+    {
+        await using var rig = await TlsServerRig.OpenAsync(ClientCertificates.Required);
+        var folder = Path.GetDirectoryName(rig.Certificate);
+        Issue(until: TlsServerRig.Start.AddMinutes(1));
+        using var client = new QuorumClient(new QuorumClientOptions
+        {
+            Endpoints = [rig.Server.Address], AuthorityFile = $"{folder}/ca.crt", CertificateFile = $"{folder}/shop.pem",
+        });
+        await Should.ThrowAsync<QuorumException>(client.Store.GetAsync("a"));
+
+        Issue(TlsServerRig.End);
+
+        await Eventually.ShouldBeAsync(async () => await Record.ExceptionAsync(() => client.Store.GetAsync("a")) is null, "a get works");
+
+        void Issue(DateTimeOffset until)
+        {
+            using var certificate = rig.Authority.IssueForUser("shop", TlsServerRig.Start, until);
+            using var key = certificate.GetECDsaPrivateKey()!;
+            File.WriteAllText($"{folder}/shop.pem", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
+        }
+    }
+
+    [Fact]
+    public async Task A_renewal_without_the_pool_works_over_TLS_and_only_for_a_live_lease()
+    {
+        await using var rig = await TlsServerRig.OpenAsync();
+        await using var node = await QuorumNode.StartLocalAsync();
+        var lease = await node.Leases.GrantAsync(TimeSpan.FromHours(1));
+        await using var server =
+            await ServerRig.StartAsync(node, "127.0.0.1:0", server: new() { Tls = new() { Certificate = rig.Certificate } });
+        var tls = TlsClient.Read($"{Path.GetDirectoryName(rig.Certificate)}/ca.crt", null, null, TlsSettingNames.Default);
+        var dialer = new Dialer(new($"https://{server.Address}"), tls, TlsSettingNames.Default);
+
+        (await RenewAsync(lease)).ShouldBeTrue();
+        (await RenewAsync(lease + 1)).ShouldBeFalse();
+
+        // Without authentication, the node ignores the token. Its length needs several bytes.
+        Task<bool> RenewAsync(long id) =>
+            Scheduler.RunOnNewThread(() => BlockingKeepAlive.TrySend(dialer, 0, new('t', 300), id, Eventually.Deadline));
     }
 
     [Fact]

@@ -56,6 +56,22 @@ public sealed class SharedLockTests
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task One_of_many_tries_gets_a_free_lock_and_the_others_store_nothing(bool hasOtherKeys)
+    {
+        await using var served = await ServedNode.StartAsync();
+        await using var locks = new QuorumLocks(served.Connect().Store, s_lasting);
+        if (hasOtherKeys) await locks.AcquireAsync("name/a");
+        var before = await served.Store.PutAsync(hasOtherKeys ? "name/data" : "data", "is no candidate");
+
+        var tries = await Task.WhenAll(Enumerable.Range(0, 64).Select(_ => locks.TryAcquireAsync("name")));
+
+        tries.OfType<QuorumLock>().ShouldHaveSingleItem();
+        (await served.Store.PutAsync("after", "")).ShouldBe(before + 2);
+    }
+
     [Fact]
     public async Task DistributedLocks_handles_share_exclude_and_report_their_loss()
     {
