@@ -60,6 +60,10 @@ internal sealed class ClientGateway : IStoreGateway
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;
 
+    /// <summary>A fifth of a request's time, within limits. A client that is cut off makes one quick attempt.</summary>
+    public TimeSpan LeaveTimeout =>
+        TimeSpan.FromSeconds(_endpoints.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
+
     public bool TryKeepAliveWithoutPool(long id, TimeSpan timeout)
     {
         var failures = Volatile.Read(ref _blockingFailures);

@@ -56,6 +56,9 @@ public sealed class QuorumClient : IDisposable
     /// <summary>The leases of the cluster.</summary>
     public QuorumLeases Leases { get; }
 
+    /// <summary>What the latest requests have shown. An idle client sends none, so it keeps its state.</summary>
+    public QuorumClientState State => _endpoints.State;
+
     /// <inheritdoc cref="QuorumStore.EnqueueAsync"/>
     /// <remarks>While authentication is enabled, only root may call a processor.</remarks>
     public Task<Bytes> EnqueueAsync(string name, Bytes payload = default, CancellationToken cancellationToken = default) =>

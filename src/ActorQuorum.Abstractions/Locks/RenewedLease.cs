@@ -173,7 +173,8 @@ internal sealed class RenewedLease : IAsyncDisposable
         if (!isValid) return;
         try
         {
-            using var timeout = new CancellationTokenSource(s_revokeTimeout, _time);
+            var limit = TimeSpan.FromTicks(Math.Min(s_revokeTimeout.Ticks, _leases.LeaveTimeout.Ticks));
+            using var timeout = new CancellationTokenSource(limit, _time);
             await _leases.RevokeAsync(Id, timeout.Token).AnyContext();
         }
         catch (Exception e) when (e is QuorumException or OperationCanceledException)

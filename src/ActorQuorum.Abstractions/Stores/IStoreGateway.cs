@@ -33,6 +33,9 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>Why no node accepts requests at the moment, or null. It explains a request that its caller has given up.</summary>
     QuorumException? Outage => null;
 
+    /// <summary>How long a process that stops should wait for the removal of its keys. They expire with their lease anyway.</summary>
+    TimeSpan LeaveTimeout => TimeSpan.FromSeconds(2);
+
     /// <summary>Makes one attempt to renew a lease on the calling thread. Returns false if it fails, or the gateway cannot.</summary>
     bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => false;
 

@@ -33,6 +33,9 @@ public sealed class QuorumLeases
     /// <inheritdoc cref="IStoreGateway.Outage"/>
     internal QuorumException? Outage => _gateway.Outage;
 
+    /// <inheritdoc cref="IStoreGateway.LeaveTimeout"/>
+    internal TimeSpan LeaveTimeout => _gateway.LeaveTimeout;
+
     /// <summary>Grants a lease.</summary>
     /// <param name="timeToLive">
     /// How long the lease lasts without a keep-alive. The value is rounded up to whole seconds, with a minimum of 2 seconds.

@@ -39,8 +39,17 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
 
     public void Dispose() => Copy.Dispose();
 
-    /// <summary>The interface is synchronous. The thread pool avoids a deadlock on the caller's synchronization context.</summary>
-    private static T Wait<T>(Func<Task<T>> work) => Task.Run(work).GetAwaiter().GetResult();
+    /// <summary>
+    /// The interface is synchronous, and data protection calls it within a lock that requests wait for. So a known outage fails at once.
+    /// </summary>
+    private T Wait<T>(Func<Task<T>> work)
+    {
+        if (Copy.Current.Problem is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } outage)
+            throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
+
+        // The thread pool avoids a deadlock on the caller's synchronization context.
+        return Task.Run(work).GetAwaiter().GetResult();
+    }
 
     /// <summary>A damaged element is not skipped, because it could revoke a key.</summary>
     private static XElement Parse(StoreEntry entry)

@@ -1,6 +1,7 @@
 using ActorQuorum.AspNetCore.Discovery;
 using ActorQuorum.GenericHost;
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Logging;
@@ -25,6 +26,7 @@ public static class QuorumDiscoveryServiceCollectionExtensions
             provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumDiscovery)),
             provider.GetRequiredService<IOptions<ServiceDiscoveryOptions>>(),
             provider.GetRequiredService<ILogger<QuorumEndpointProviderFactory>>()));
+        services.AddHostedService(provider => provider.GetRequiredService<QuorumEndpointProviderFactory>());
 
         // The providers are asked in this order, and the last one accepts every name.
         services.Insert(0, ServiceDescriptor.Singleton<IServiceEndpointProviderFactory>(
@@ -53,6 +55,7 @@ public static class QuorumDiscoveryServiceCollectionExtensions
         HostedQuorum.AddTo(services);
         return services.AddSingleton<IHostedService>(provider => new ReplicaRegistration(
             provider.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumRegistration)), name, options ?? new(),
-            provider.GetService<IServer>(), provider.GetRequiredService<ILogger<ReplicaRegistration>>()));
+            provider.GetService<IServer>(), provider.GetService<HealthCheckService>(),
+            provider.GetRequiredService<ILogger<ReplicaRegistration>>()));
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Copies;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Primitives;
@@ -9,7 +10,8 @@ using Microsoft.Extensions.ServiceDiscovery;
 namespace ActorQuorum.AspNetCore.Discovery;
 
 /// <summary>Resolves names from one local copy of all replicas. In an outage, the last known replicas stay.</summary>
-internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFactory, IDisposable
+/// <remarks>It is a hosted service, so that the host creates it, and the copy is read before the first call needs it.</remarks>
+internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFactory, IHostedService, IDisposable
 {
     private readonly LocalCopy _copy;
     private readonly ServiceDiscoveryOptions _options;
@@ -30,6 +32,12 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         provider = ServiceKeys.IsName(name) ? new Provider(this, ServiceKeys.GetPrefix(name), query.IncludedSchemes) : null;
         return provider is not null;
     }
+
+    public int CountReplicas(string name) => ServiceKeys.IsName(name) ? Find(ServiceKeys.GetPrefix(name), schemes: []).Count : 0;
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Dispose() => _copy.Dispose();
 

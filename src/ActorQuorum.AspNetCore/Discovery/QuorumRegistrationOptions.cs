@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
 namespace ActorQuorum.AspNetCore.Discovery;
 
 /// <summary>How a replica tells others where it is.</summary>
@@ -13,6 +15,9 @@ public sealed record QuorumRegistrationOptions
 
     /// <summary>Selects one port of a server that has several, such as its port for gRPC. By default, all are used.</summary>
     public int? Port { get; init; }
+
+    /// <summary>Selects health checks that run every two seconds. While one is unhealthy, the replica is not listed.</summary>
+    public Func<HealthCheckRegistration, bool>? HealthChecks { get; init; }
 
     /// <summary>How long a replica that has crashed is still found. From 2 seconds to a day, and 10 seconds by default.</summary>
     public TimeSpan TimeToLive

@@ -2,6 +2,7 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
@@ -9,9 +10,11 @@ namespace ActorQuorum.AspNetCore.Discovery;
 
 /// <summary>Keeps this replica's key in the store, from when its server listens until shortly before it stops accepting requests.</summary>
 internal sealed class ReplicaRegistration(
-    QuorumStore store, string service, QuorumRegistrationOptions options, IServer? server, ILogger log)
+    QuorumStore store, string service, QuorumRegistrationOptions options, IServer? server, HealthCheckService? health, ILogger log)
     : IHostedLifecycleService, IDisposable
 {
+    private static readonly TimeSpan s_healthPeriod = TimeSpan.FromSeconds(2);
+
     private readonly Bytes _key = $"{ServiceKeys.GetPrefix(service)}{Guid.NewGuid()}";
     private readonly CancellationTokenSource _stop = new();
     private Task? _running;
@@ -22,6 +25,11 @@ internal sealed class ReplicaRegistration(
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
+        // The server of WebApplicationFactory has no address that others could call.
+        if (options.Addresses is null && server?.GetType().FullName == "Microsoft.AspNetCore.TestHost.TestServer")
+            return Task.CompletedTask;
+        if (options.HealthChecks is not null && health is null)
+            throw new InvalidOperationException("QuorumRegistrationOptions.HealthChecks needs services.AddHealthChecks().");
         var addresses = OwnAddresses.Select(options, server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? []);
         _running = Task.Run(() => RunAsync(string.Join(' ', addresses.Select(address => address.AbsoluteUri))), CancellationToken.None);
         return Task.CompletedTask;
@@ -32,7 +40,7 @@ internal sealed class ReplicaRegistration(
     {
         if (Interlocked.Exchange(ref _running, null) is not { } running) return;
         await _stop.CancelAsync().ConfigureAwait(false);
-        await running.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.WaitAsync(store.Leases.LeaveTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Delay(options.LeaveDelay, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -42,13 +50,52 @@ internal sealed class ReplicaRegistration(
 
     public void Dispose() => _stop.Cancel();
 
-    private Task RunAsync(string addresses) => new LeasedKey(store, _key, addresses, options.TimeToLive, TimeProvider.System)
+    private async Task RunAsync(string addresses)
+    {
+        var key = CreateKey(addresses);
+        while (await WaitForHealthAsync(isHealthy: true).ConfigureAwait(false))
+        {
+            using var listed = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+            var keeping = key.KeepAsync(listed.Token);
+            if (await WaitForHealthAsync(isHealthy: false).ConfigureAwait(false))
+                log.LogWarning("This replica of {Service} is unhealthy, and leaves the list until it recovers", service);
+            await listed.CancelAsync().ConfigureAwait(false);
+            await keeping.ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns false if the host stops first.</summary>
+    private async Task<bool> WaitForHealthAsync(bool isHealthy)
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            if (await IsHealthyAsync().ConfigureAwait(false) == isHealthy) return !_stop.IsCancellationRequested;
+            var pause = options.HealthChecks is null ? Timeout.InfiniteTimeSpan : s_healthPeriod;
+            await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        return false;
+    }
+
+    /// <summary>A check that hangs, or cannot be created, counts as unhealthy.</summary>
+    private async Task<bool> IsHealthyAsync()
+    {
+        if (options.HealthChecks is null) return true;
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        limit.CancelAfter(options.TimeToLive);
+        var checking = health!.CheckHealthAsync(options.HealthChecks, limit.Token).WaitAsync(limit.Token);
+        await ((Task)checking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (checking.Exception is { } error) log.LogError(error, "Cannot check the health of this replica of {Service}", service);
+        return checking.IsCompletedSuccessfully && (await checking.ConfigureAwait(false)).Status != HealthStatus.Unhealthy;
+    }
+
+    private LeasedKey CreateKey(string addresses) => new(store, _key, addresses, options.TimeToLive, TimeProvider.System)
     {
         Stored = () => log.LogInformation("This replica of {Service} is registered at {Addresses}", service, addresses),
         Lost = () => log.LogWarning("This replica of {Service} has lost its registration, and will renew it", service),
         Failed = error => log.LogWarning("Cannot register as {Service}, and will try again: {Reason}", service, error.Message),
         LeavingAsync = LeaveAsync,
-    }.KeepAsync(_stop.Token);
+    };
 
     /// <summary>A delete is retried for longer than the revocation of the lease, so it outlasts an election.</summary>
     private async Task LeaveAsync()

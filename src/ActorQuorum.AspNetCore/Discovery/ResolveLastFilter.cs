@@ -1,20 +1,78 @@
+using System.Net.Sockets;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.ServiceDiscovery;
+using Microsoft.Extensions.ServiceDiscovery.Http;
 
 namespace ActorQuorum.AspNetCore.Discovery;
 
-/// <summary>Chooses the replica after a client's other handlers, so that a retry can go to another one.</summary>
-internal sealed class ResolveLastFilter : IHttpMessageHandlerBuilderFilter
+/// <summary>
+/// Chooses the replica after a client's other handlers, so that a retry can go to another one. It passes over a replica that refuses the
+/// connection, which a circuit breaker would count against all replicas.
+/// </summary>
+internal sealed class ResolveLastFilter(IServiceDiscoveryHttpMessageHandlerFactory resolvers, QuorumEndpointProviderFactory replicas)
+    : IHttpMessageHandlerBuilderFilter, IDisposable
 {
+    private static readonly HttpRequestOptionsKey<ReplicaHandler> s_sender = new(typeof(ReplicaHandler).FullName!);
+
+    /// <summary>All clients share one resolver, because each leaves a timer behind at its end (dotnet/extensions#7670).</summary>
+    private readonly HttpMessageInvoker _resolver = new(resolvers.CreateHandler(new ReturningHandler()));
+
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
     {
         next(builder);
         var handlers = builder.AdditionalHandlers;
-        var discovery = typeof(ServiceEndpointResolver).Assembly;
-        foreach (var resolving in handlers.Where(handler => handler.GetType().Assembly == discovery).ToList())
-        {
-            handlers.Remove(resolving);
-            handlers.Add(resolving);
-        }
+        var resolving = handlers.Where(handler => handler.GetType().Assembly == typeof(ServiceEndpointResolver).Assembly).ToList();
+        foreach (var handler in resolving) handlers.Remove(handler);
+        if (resolving.Count > 0) handlers.Add(new ReplicaHandler(_resolver, replicas));
     };
+
+    public void Dispose() => _resolver.Dispose();
+
+    private sealed class ReplicaHandler(HttpMessageInvoker resolver, QuorumEndpointProviderFactory replicas) : DelegatingHandler
+    {
+        /// <summary>Other requests take their turns in between, so one request can meet the same replica again.</summary>
+        private const int MaxAttempts = 16;
+
+        public Task<HttpResponseMessage> SendResolvedAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
+            base.SendAsync(request, cancellationToken);
+
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var name = request.RequestUri?.Host ?? "";
+            request.Options.Set(s_sender, this);
+            for (var attempt = 1; ; attempt++)
+            {
+                try
+                {
+                    return await resolver.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                }
+                catch (HttpRequestException error)
+                    when (error.Data.Contains(s_sender.Key) && attempt < MaxAttempts && replicas.CountReplicas(name) > 1)
+                {
+                    // The request was not sent, so any method is safe to repeat.
+                }
+            }
+        }
+    }
+
+    /// <summary>Gives a resolved request back to its client, and marks the error if the replica has refused the connection.</summary>
+    private sealed class ReturningHandler : HttpMessageHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var target = request.RequestUri;
+            request.Options.TryGetValue(s_sender, out var sender);
+            try
+            {
+                return await sender!.SendResolvedAsync(request, cancellationToken).ConfigureAwait(false);
+            }
+            catch (HttpRequestException error)
+                when (error.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
+            {
+                // After a redirect, the replica has handled the request, and another server has refused.
+                if (ReferenceEquals(request.RequestUri, target)) error.Data[s_sender.Key] = true;
+                throw;
+            }
+        }
+    }
 }

@@ -52,6 +52,17 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
     /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>
     public bool TriesOnce { get; init; }
 
+    public QuorumClientState State
+    {
+        get
+        {
+            var answeredAt = Volatile.Read(ref _answeredAt);
+            if (LastFailure is not null || endpoints.All(endpoint => endpoint.Health.HasFailedSince(answeredAt)))
+                return QuorumClientState.CutOff;
+            return _preferred is null ? QuorumClientState.Searching : QuorumClientState.Connected;
+        }
+    }
+
     private bool HasRecentAnswer => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout;
 
     /// <summary>Sends a request to one endpoint after another until one answers, or the timeout ends.</summary>

@@ -33,6 +33,9 @@ internal sealed class EndpointHealth(Endpoint endpoint)
     /// <summary>Whether different members have answered at this address.</summary>
     public bool HasSeveralNodes => _hasSeveralNodes;
 
+    /// <summary>Whether the last check has failed, and has ended after a timestamp.</summary>
+    public bool HasFailedSince(long timestamp) => Volatile.Read(ref _failures) > 0 && Volatile.Read(ref _checkedAt) > timestamp;
+
     public void OnAnswerFrom(ulong member)
     {
         if (!KnowsNode) Volatile.Write(ref _firstMember, member);

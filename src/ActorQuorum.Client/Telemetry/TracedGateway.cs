@@ -27,6 +27,8 @@ internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints
 
     public QuorumException? Outage => inner.Outage;
 
+    public TimeSpan LeaveTimeout => inner.LeaveTimeout;
+
     private static bool IsObserved => s_spans.HasListeners() || s_duration.Enabled;
 
     public bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => inner.TryKeepAliveWithoutPool(id, timeout);

@@ -4,12 +4,22 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.GenericHost;
 
-/// <summary>Passes while the host's node or client can read from a quorum.</summary>
-internal sealed class HostReadyCheck(HostedQuorum quorum) : IHealthCheck
+/// <summary>Passes while the host's node or client can read from a quorum. It is degraded while settings are refused.</summary>
+internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider services) : IHealthCheck
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
 
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        var result = await CheckQuorumAsync(context, cancellationToken).ConfigureAwait(false);
+        if (result.Status != HealthStatus.Healthy || services.GetService<RefusedOptions>() is not { IsEmpty: false } refused) return result;
+
+        // The reasons can quote a value, so only the log has them.
+        var names = string.Join(", ", refused.Keys.Select(options => options.Type.Name).Distinct());
+        return HealthCheckResult.Degraded($"The settings for {names} are invalid, so the last valid ones stay in use. See the log.");
+    }
+
+    private async Task<HealthCheckResult> CheckQuorumAsync(HealthCheckContext context, CancellationToken cancellationToken)
     {
         if (quorum.Node is { } node) return await node.ReadyCheck.CheckHealthAsync(context, cancellationToken).ConfigureAwait(false);
         try

@@ -16,11 +16,18 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
+    /// <summary>The pause after the third failure in a row.</summary>
+    private static readonly TimeSpan s_stepAsideFrom = TimeSpan.FromSeconds(4);
+
     private readonly IServiceProvider _services;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly Func<Func<LeaderTerm, CancellationToken, Task>, CancellationToken, Task> _whileLeading;
     private readonly string _self;
+    private readonly bool _canStepAside;
+
+    /// <summary>A term that follows a step aside continues the backoff.</summary>
+    private TimeSpan _firstPauseOfTerm = s_firstPause;
 
     public LeaderService(IServiceProvider services, string? lockName, QuorumLockOptions? options)
     {
@@ -37,8 +44,9 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
 
         lockName ??= $"leaders/{services.GetService<IHostEnvironment>()?.ApplicationName}/{typeof(T)}";
         var held = services.GetRequiredService<HeldLeaderships>();
-        _whileLeading = new LockLeadership(quorum.GetStore("AddLeaderHostedService"), lockName, options, held, _log).RunAsync;
+        _whileLeading = new LockLeadership(quorum.GetStore("AddLeaderHostedService"), lockName, options, held, _time, _log).RunAsync;
         _self = "replica";
+        _canStepAside = true;
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -60,7 +68,8 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
 
     private async Task RunUntilDoneAsync(LeaderTerm term, CancellationToken leadershipToken)
     {
-        var pause = s_firstPause;
+        var pause = _firstPauseOfTerm;
+        _firstPauseOfTerm = s_firstPause;
         while (true)
         {
             _log.LogInformation(
@@ -78,8 +87,15 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
 
             if (_time.GetElapsedTime(startTime) > s_maxPause) pause = s_firstPause;
             _log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
+            var next = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
+            if (_canStepAside && pause >= s_stepAsideFrom)
+            {
+                _firstPauseOfTerm = next;
+                throw new StepAsideException(pause);
+            }
+
             await Task.Delay(pause, _time, leadershipToken).ConfigureAwait(false);
-            pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
+            pause = next;
         }
     }
 

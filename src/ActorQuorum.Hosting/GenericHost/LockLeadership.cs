@@ -11,15 +11,38 @@ internal sealed class HeldLeaderships : ConcurrentDictionary<QuorumLock, bool>
     public bool HasAny => Keys.Any(held => held.IsHeld);
 }
 
+/// <summary>Thrown by work that keeps failing, so that another replica can try.</summary>
+/// <param name="pause">How long this replica waits before it asks for the lock again.</param>
+internal sealed class StepAsideException(TimeSpan pause) : Exception
+{
+    public TimeSpan Pause => pause;
+}
+
 /// <summary>Runs work on the one replica that holds a lock, once for each time that it gets the lock.</summary>
-internal sealed class LockLeadership(QuorumStore store, string name, QuorumLockOptions? options, HeldLeaderships leaderships, ILogger log)
+internal sealed class LockLeadership(
+    QuorumStore store, string name, QuorumLockOptions? options, HeldLeaderships leaderships, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
 
     public async Task RunAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
     {
         var locks = new QuorumLocks(store, options);
-        await using var releasing = locks.ConfigureAwait(false);
+        try
+        {
+            await CompeteAsync(locks, work, stop).ConfigureAwait(false);
+        }
+        finally
+        {
+            await LeaveAsync(locks).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Does not wait through an outage. The lease then expires by itself.</summary>
+    private async Task LeaveAsync(IAsyncDisposable held) =>
+        await held.DisposeAsync().AsTask().WaitAsync(store.Leases.LeaveTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private async Task CompeteAsync(QuorumLocks locks, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
+    {
         QuorumError? reported = null;
         while (!stop.IsCancellationRequested)
         {
@@ -27,7 +50,9 @@ internal sealed class LockLeadership(QuorumStore store, string name, QuorumLockO
             {
                 var held = await locks.AcquireAsync(name, stop).ConfigureAwait(false);
                 reported = null;
-                await using (held.ConfigureAwait(false)) await LeadAsync(held, work, stop).ConfigureAwait(false);
+                var pause = await LeadAsync(held, work, stop).ConfigureAwait(false);
+                await LeaveAsync(held).ConfigureAwait(false);
+                await Task.Delay(pause, time, stop).ConfigureAwait(false);
             }
             catch (QuorumException error)
             {
@@ -43,15 +68,21 @@ internal sealed class LockLeadership(QuorumStore store, string name, QuorumLockO
         }
     }
 
-    private async Task LeadAsync(QuorumLock held, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
+    /// <summary>Returns the pause before the next request for the lock.</summary>
+    private async Task<TimeSpan> LeadAsync(QuorumLock held, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
     {
         using var leading = CancellationTokenSource.CreateLinkedTokenSource(held.Lost, stop);
         leaderships[held] = true;
 
         // The work reports its own errors. If it completes, no other replica may repeat it while this one leads.
-        await work(new(held.FencingToken), leading.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.Delay(Timeout.InfiniteTimeSpan, leading.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var working = work(new(held.FencingToken), leading.Token);
+        await working.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var stepAside = working.Exception?.InnerException as StepAsideException;
+        if (stepAside is null)
+            await Task.Delay(Timeout.InfiniteTimeSpan, leading.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         leaderships.TryRemove(held, out _);
-        if (!stop.IsCancellationRequested) log.LogWarning("The lock {Lock} was lost, so this replica waits for it again", name);
+        if (stepAside is not null) log.LogWarning("This replica releases the lock {Lock}, because its service keeps failing", name);
+        else if (!stop.IsCancellationRequested) log.LogWarning("The lock {Lock} was lost, so this replica waits for it again", name);
+        return stepAside?.Pause ?? TimeSpan.Zero;
     }
 }

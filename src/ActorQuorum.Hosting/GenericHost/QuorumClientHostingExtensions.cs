@@ -22,14 +22,15 @@ public static class QuorumClientHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connection);
         var configuration = builder.Configuration;
-        if (string.IsNullOrEmpty(ReadText()))
+        var replacement = TestQuorum.FindClient(configuration);
+        if (replacement is null && string.IsNullOrEmpty(ReadText()))
         {
             throw new ArgumentException(
                 $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
                 + $"or the variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
         }
 
-        builder.Services.AddQuorumClient(Follow(() => QuorumClientOptions.Parse(ReadText() ?? "")));
+        builder.Services.AddQuorumClient(replacement ?? Follow(() => QuorumClientOptions.Parse(ReadText() ?? "")));
         return builder;
 
         string? ReadText() => connection.AsSpan().ContainsAny(':', '=') ? connection : configuration.GetConnectionString(connection);

@@ -1,11 +1,14 @@
+using System.Diagnostics.CodeAnalysis;
 using ActorQuorum;
 using ActorQuorum.Client;
 using ActorQuorum.GenericHost;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -29,7 +32,8 @@ public static class QuorumConfigurationExtensions
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         var provider = new QuorumConfigurationProvider(AsFolder(prefix), optional, patience);
         var hasNode = builder.Services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode)));
-        if (!hasNode && AddedClient.Find(builder.Services) is { } added) provider.Connect = () => Own(new(added.Options));
+        if (!hasNode && AddedClient.Find(builder.Services) is { } added)
+            provider.Connect = () => Own(new(TestQuorum.FindClient(builder.Configuration) ?? added.Options));
         builder.Configuration.Add(provider);
         HostedQuorum.AddTo(builder.Services);
 
@@ -54,6 +58,25 @@ public static class QuorumConfigurationExtensions
         ArgumentNullException.ThrowIfNull(store);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         return builder.Add(new QuorumConfigurationProvider(AsFolder(prefix), optional, patience) { Connect = () => (store, null) });
+    }
+
+    /// <summary>Keeps the last valid options of this type while their settings cannot be bound, or fail their validation.</summary>
+    /// <remarks>
+    /// The log then has an error, and the health check <c>AddActorQuorum</c> is degraded. A host that starts with invalid settings has no
+    /// valid options to keep, so its start fails.
+    /// </remarks>
+    /// <typeparam name="TOptions">The type of the options.</typeparam>
+    /// <param name="builder">The builder from <c>AddOptions</c>.</param>
+    /// <returns>The same builder.</returns>
+    public static OptionsBuilder<TOptions> KeepLastValid<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] TOptions>(
+        this OptionsBuilder<TOptions> builder)
+        where TOptions : class
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.TryAddSingleton<RefusedOptions>();
+        builder.Services.TryAddSingleton<IOptionsFactory<TOptions>, LastValidOptionsFactory<TOptions>>();
+        return builder.ValidateOnStart();
     }
 
     /// <summary>The prefix <c>settings</c> must not select <c>settings2/</c>.</summary>

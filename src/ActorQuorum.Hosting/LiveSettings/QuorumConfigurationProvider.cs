@@ -14,6 +14,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
     private volatile ILogger _log = NullLogger.Instance;
     private volatile LocalCopy? _copy;
+    private volatile HashSet<string> _warnings = [];
     private IDisposable? _client;
     private int _users;
     private IReadOnlyDictionary<Bytes, StoreEntry>? _shown;
@@ -55,6 +56,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     public void StartLogging(ILogger log)
     {
         _log = log;
+        foreach (var warning in _warnings) Warn(warning);
         if (_copy?.Current.Problem is { } problem) Warn(problem);
     }
 
@@ -86,6 +88,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
         }
     }
 
+    private void Warn(string warning) => _log.LogWarning("The key {Problem}", warning);
+
     private void Warn(Exception problem) =>
         _log.LogWarning("The settings under {Prefix} stay as they are, because they cannot be read: {Reason}", prefix, problem.Message);
 
@@ -93,14 +97,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     {
         if (state.Entries == _shown) return;
         _shown = state.Entries;
-        var settings = new Dictionary<string, string?>(state.Entries.Count, StringComparer.OrdinalIgnoreCase);
-        foreach (var (key, entry) in state.Entries)
-        {
-            var name = new Bytes(key.Memory[_prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
-            if (name.Length > 0) settings[name] = entry.Value.ToString().TrimStart('\uFEFF');
-        }
-
-        Data = settings;
+        HashSet<string> warnings = [];
+        Data = SettingNames.Read(state.Entries.Values, _prefixBytes, warnings);
+        foreach (var warning in warnings.Except(_warnings)) Warn(warning);
+        _warnings = warnings;
         try
         {
             OnReload();

@@ -27,4 +27,11 @@ internal sealed class QuorumStart(NodeOptions options, QuorumBuilder builder, IS
     public NodeOptions Options => options;
 
     public QuorumNode Node => _node.Value;
+
+    /// <summary>Returns the start of a single node in memory, with the same processors and limits. A server gets any free port.</summary>
+    public QuorumStart InMemory()
+    {
+        var local = NodeOptions.Local() with { Limits = options.Limits, Server = new() { ListenAddresses = ["127.0.0.1:0"] } };
+        return new(local, builder, services);
+    }
 }

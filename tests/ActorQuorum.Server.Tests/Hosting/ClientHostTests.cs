@@ -104,6 +104,43 @@ public sealed class ClientHostTests
         await app.StopAsync().InTime();
     }
 
+    [Fact]
+    public async Task A_leader_service_that_keeps_failing_lets_another_replica_try()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var runs = Channel.CreateUnbounded<Run>();
+        var lasting = new QuorumLockOptions { TimeToLive = TimeSpan.FromHours(1) };
+
+        // This replica lacks the channel, so it cannot create the service.
+        await using var failing = await Replica.StartAsync(served.Connection, builder => Add(builder.Services));
+        await Eventually.ShouldBeAsync(async () => (await served.Store.RangeAsync(StoreRange.All)).Count == 1, "it has the lock");
+        await using var working = await Replica.StartAsync(served.Connection, builder => Add(builder.Services.AddSingleton(runs.Writer)));
+
+        (await runs.Reader.ReadAsync().AsTask().InTime()).Stopping.IsCancellationRequested.ShouldBeFalse();
+
+        void Add(IServiceCollection services) => services.AddLeaderHostedService<Worker>("job", lasting);
+    }
+
+    [Fact]
+    public async Task A_host_that_is_cut_off_stops_without_waiting_for_its_requests()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var runs = Channel.CreateUnbounded<Run>();
+        var hour = TimeSpan.FromHours(1);
+        await using var app = await Replica.StartAsync($"{served.Address};RequestTimeout=01:00:00", builder => builder.Services
+            .Configure<HostOptions>(host => host.ShutdownTimeout = hour).AddSingleton(runs.Writer)
+            .AddLeaderHostedService<Worker>(options: new() { TimeToLive = hour })
+            .AddQuorumRegistration("shop", new() { TimeToLive = hour, LeaveDelay = TimeSpan.Zero }));
+        var client = app.Get<QuorumClient>();
+        await runs.Reader.ReadAsync().AsTask().InTime();
+        await Eventually.ShouldBeAsync(() => client.State == QuorumClientState.Connected, "the client is connected");
+
+        await served.StopServingAsync();
+
+        await Eventually.ShouldBeAsync(() => client.State == QuorumClientState.CutOff, "the client is cut off");
+        await app.StopAsync().InTime();
+    }
+
     private static async Task<HealthReportEntry> CheckAsync(WebApplication app) =>
         (await app.Get<HealthCheckService>().CheckHealthAsync().InTime()).Entries.Single().Value;
 

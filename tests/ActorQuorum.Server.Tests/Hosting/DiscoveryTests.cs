@@ -6,6 +6,7 @@ using ActorQuorum.Stores;
 using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace ActorQuorum.Server.Tests.Hosting;
@@ -94,6 +95,52 @@ public sealed class DiscoveryTests
         using var http = app.Get<IHttpClientFactory>().CreateClient("retrying");
 
         for (var i = 0; i < 3; i++) (await CallAsync(http, "http://shop")).ShouldBe(app.Urls.Single());
+    }
+
+    [Fact]
+    public async Task A_request_passes_over_a_replica_that_refuses_but_is_not_repeated_after_a_redirect()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var crashed = $"http://{Loopback.FreeAddress()}";
+        await served.Store.PutAsync("services/shop/crashed", crashed).InTime();
+        await using var app = await StartShopAsync(served.Connection, s_lasting);
+        var orders = 0;
+        app.MapPost("/order", () => Microsoft.AspNetCore.Http.Results.Redirect($"{crashed}/{++orders}"));
+        await WaitForAsync(app, "http://shop", crashed, app.Urls.Single());
+        using var http = app.Get<IHttpClientFactory>().CreateClient();
+
+        for (var i = 0; i < 3; i++) (await CallAsync(http, "http://shop")).ShouldBe(app.Urls.Single());
+        await Should.ThrowAsync<HttpRequestException>(http.PostAsync(new Uri("http://shop/order"), null));
+
+        orders.ShouldBe(1);
+    }
+
+    [Fact]
+    public async Task The_list_is_read_before_the_first_call()
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        var before = rig.Node.Requests;
+        await using var app = await Replica.StartAsync(rig.Server.Address, builder => builder.Services.AddQuorumDiscovery());
+        await Eventually.ShouldBeAsync(() => rig.Node.Requests > before, "the host reads the replicas");
+    }
+
+    [Fact]
+    public async Task A_registration_can_follow_the_health_of_its_replica()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var status = HealthStatus.Degraded;
+        await using var app = await Replica.StartAsync(served.Connection, builder => builder.Services
+            .AddQuorumRegistration("shop", s_lasting with { HealthChecks = check => check.Name == "own" })
+            .AddHealthChecks().AddCheck("own", () => new(status)).AddCheck("other", () => HealthCheckResult.Unhealthy()));
+
+        await WaitForCountAsync(1);
+        status = HealthStatus.Unhealthy;
+        await WaitForCountAsync(0);
+        status = HealthStatus.Healthy;
+        await WaitForCountAsync(1);
+
+        Task WaitForCountAsync(int count) =>
+            Eventually.ShouldBeAsync(async () => (await served.Store.RangeAsync(s_shops)).Count == count, $"{count} replicas are listed");
     }
 
     [Theory]

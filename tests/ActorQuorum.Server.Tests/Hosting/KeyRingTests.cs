@@ -73,6 +73,17 @@ public sealed class KeyRingTests
         Should.Throw<InvalidDataException>(damaged.GetAllElements).Message.ShouldContain("'other/1'");
     }
 
+    [Fact]
+    public async Task A_known_outage_costs_no_further_request()
+    {
+        using var client = new Client.QuorumClient(Client.QuorumClientOptions.Parse($"{Loopback.FreeAddress()};RequestTimeout=300ms"));
+        using var repository = new QuorumXmlRepository(client.Store, "ring/");
+        await Should.ThrowAsync<QuorumException>(repository.Copy.LoadAsync());
+
+        // The error of a request would have the client's own cause inside, and not the copy's problem.
+        Should.Throw<QuorumException>(repository.GetAllElements).InnerException.ShouldBeOfType<QuorumException>();
+    }
+
     private static Task<WebApplication> StartAsync(string connection, string folder) => Replica.StartAsync(connection, builder =>
     {
         builder.Environment.ContentRootPath = folder;

@@ -5,6 +5,7 @@ using ActorQuorum.Tests.ActorSystems;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Tests.Hosting;
@@ -68,6 +69,57 @@ public sealed class SettingsTests
         log.Warnings.ShouldContain(line => line.Contains("cannot be read"));
         await served.ServeAsync();
         await Eventually.ShouldBeAsync(() => app.Configuration["Pair:Left"] == "7", "the settings appear");
+    }
+
+    [Fact]
+    public async Task A_JSON_value_binds_and_the_newer_or_more_specific_key_wins()
+    {
+        await using var served = await ServedNode.StartAsync();
+        (string Key, string Value)[] keys =
+        [
+            ("Pair/Right", "3"), ("Pair", "\uFEFF { \"left\": 1, /* old */ \"Right\": 2, }"), ("List", "[4, 5]"), ("Address", "[::1]:80"),
+            ("title", "old"), ("Title", "new"), ("Broken", "{\"secret\": "), ("Half", "[\"\\ud800\"]"),
+            ("VeryWideDocument", $"{{\"{new string('k', 100_000)}\": [{string.Join(',', Enumerable.Range(0, 1000))}]}}"),
+        ];
+        foreach (var (key, value) in keys) await served.Store.PutAsync($"settings/{key}", value);
+        var log = new RecordingLoggers();
+
+        await using var app = await Replica.StartAsync(served.Connection, builder => Add(builder), log);
+
+        app.Get<IOptions<Pair>>().Value.ShouldBeEquivalentTo(new Pair { Left = 1, Right = 3 });
+        app.Configuration.GetSection("List").Get<int[]>().ShouldBe([4, 5]);
+        (app.Configuration["List"], app.Configuration["Address"], app.Configuration["title"]).ShouldBe(("[4, 5]", "[::1]:80", "new"));
+        string.Join('\n', log.Warnings).ShouldMatch("^.*hides.*\n.*Half.*not JSON.*\n.*Broken.*not JSON.*\n.*too many values.*$");
+    }
+
+    [Theory]
+    [InlineData("20%")]
+    [InlineData("200")]
+    public async Task Options_can_outlast_a_bad_value(string bad)
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("settings/Pair/Left", "7");
+        var log = new RecordingLoggers();
+        await using var app = await Replica.StartAsync(served.Connection, AddKept, log);
+
+        await served.Store.PutAsync("settings/Pair/Left", bad);
+        await WaitForAsync(HealthStatus.Degraded);
+        app.Get<IOptionsMonitor<Pair>>().CurrentValue.Left.ShouldBe(7);
+        log.Has("Pair keeps its last valid values").ShouldBeTrue();
+
+        await served.Store.PutAsync("settings/Pair/Left", "8");
+        await WaitForAsync(HealthStatus.Healthy);
+        app.Get<IOptionsMonitor<Pair>>().CurrentValue.Left.ShouldBe(8);
+
+        Task WaitForAsync(HealthStatus status) => Eventually.ShouldBeAsync(
+            async () => (await app.Get<HealthCheckService>().CheckHealthAsync()).Status == status, $"the host is {status}");
+
+        static void AddKept(WebApplicationBuilder builder)
+        {
+            Add(builder);
+            builder.Services.AddOptions<Pair>().Validate(pair => pair.Left < 100).KeepLastValid();
+            builder.Services.AddHealthChecks().AddActorQuorum();
+        }
     }
 
     private static void Add(WebApplicationBuilder builder, bool optional = false)

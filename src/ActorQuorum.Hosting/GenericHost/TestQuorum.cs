@@ -1,0 +1,21 @@
+using ActorQuorum.Client;
+using Microsoft.Extensions.Configuration;
+
+namespace ActorQuorum.GenericHost;
+
+/// <summary>
+/// Tells a program under test the address of the test's node. It is a setting of the host, because only those reach a program before it
+/// builds its host, and so before it reads its live settings.
+/// </summary>
+internal static class TestQuorum
+{
+    public const string Setting = "InMemoryQuorumAddress";
+
+    /// <summary>Tests run on busy machines.</summary>
+    private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
+
+    public static QuorumClientOptions CreateClient(string address) => new() { Endpoints = [address], RequestTimeout = s_requestTimeout };
+
+    public static QuorumClientOptions? FindClient(IConfiguration configuration) =>
+        configuration[Setting] is { } address ? CreateClient(address) : null;
+}

@@ -1,0 +1,37 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using ActorQuorum.GenericHost;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace ActorQuorum.LiveSettings;
+
+/// <summary>Returns the previous options of a name if the current settings cannot be bound, or fail their validation.</summary>
+internal sealed class LastValidOptionsFactory<
+    [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T>(
+    IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> finishers, IEnumerable<IValidateOptions<T>> validators,
+    RefusedOptions refused, ILogger<QuorumConfigurationProvider> log) : IOptionsFactory<T>
+    where T : class
+{
+    private readonly OptionsFactory<T> _inner = new(setups, finishers, validators);
+    private readonly ConcurrentDictionary<string, T> _lastValid = [];
+
+    public T Create(string name)
+    {
+        var key = (typeof(T), name);
+        try
+        {
+            var options = _inner.Create(name);
+            _lastValid[name] = options;
+            if (refused.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
+            return options;
+        }
+        catch (Exception error) when (_lastValid.TryGetValue(name, out var last))
+        {
+            if (refused.GetValueOrDefault(key) != error.Message)
+                log.LogError("{Options} keeps its last valid values: {Reason}", typeof(T).Name, error.Message);
+            refused[key] = error.Message;
+            return last;
+        }
+    }
+}

@@ -1,0 +1,59 @@
+using ActorQuorum;
+using ActorQuorum.Client;
+using ActorQuorum.GenericHost;
+using ActorQuorum.Server;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace Microsoft.AspNetCore.Hosting;
+
+/// <summary>Gives a service a quorum of its own in a test.</summary>
+public static class QuorumWebHostBuilderExtensions
+{
+    /// <summary>Replaces the configured cluster with one node in memory, for all features of the host.</summary>
+    /// <remarks>
+    /// Call it in <c>WebApplicationFactory.WithWebHostBuilder</c>. The host's client then reaches that node on a free loopback port. A
+    /// node from <c>AddActorQuorum</c> runs alone and in memory.
+    /// </remarks>
+    /// <param name="builder">The builder of the test's host.</param>
+    /// <param name="node">A node that the test has filled or shares between hosts, and disposes. Null for a new one.</param>
+    /// <returns>The same builder.</returns>
+    public static IWebHostBuilder UseInMemoryQuorum(this IWebHostBuilder builder, QuorumNode? node = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        var served = Task.Run(() => ServedTestNode.StartAsync(node)).GetAwaiter().GetResult();
+        return builder.UseSetting(TestQuorum.Setting, served.Address).ConfigureServices(services =>
+        {
+            // The container disposes it last, because it creates it first.
+            services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));
+            services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestQuorum.CreateClient(served.Address)));
+            if (services.FirstOrDefault(service => service.ServiceType == typeof(QuorumStart)) is not { } embedded) return;
+            if (node is not null) throw new InvalidOperationException("This program embeds its own node. Pass none to UseInMemoryQuorum.");
+            services.Replace(ServiceDescriptor.Singleton(provider => ((QuorumStart)embedded.ImplementationFactory!(provider)).InMemory()));
+        });
+    }
+
+    private sealed class ServedTestNode(EtcdServer server, QuorumNode? ownNode) : IHostedService, IAsyncDisposable
+    {
+        public string Address => server.Address;
+
+        public static async Task<ServedTestNode> StartAsync(QuorumNode? given)
+        {
+            var node = given ?? await QuorumNode.StartLocalAsync();
+            var server = await EtcdServer.StartAsync(node, "127.0.0.1:0", new(), NullLoggerFactory.Instance, CancellationToken.None);
+            return new(server, given is null ? node : null);
+        }
+
+        Task IHostedService.StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        Task IHostedService.StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public async ValueTask DisposeAsync()
+        {
+            await server.DisposeAsync().ConfigureAwait(false);
+            if (ownNode is not null) await ownNode.DisposeAsync().ConfigureAwait(false);
+        }
+    }
+}

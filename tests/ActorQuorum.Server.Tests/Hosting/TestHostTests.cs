@@ -1,0 +1,73 @@
+using System.Net;
+using System.Net.Sockets;
+using ActorQuorum.Configuration;
+using ActorQuorum.Locks;
+using ActorQuorum.Stores;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Mvc.Testing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server.Tests.Hosting;
+
+public sealed class TestHostTests
+{
+    [Theory]
+    [InlineData("builder")]
+    [InlineData("services")]
+    [InlineData("node")]
+    public async Task All_features_use_the_node_in_memory(string way)
+    {
+        using var configured = new TcpListener(IPAddress.Loopback, 0);
+        configured.Start();
+        await using var root = new WebApplicationFactory<TestHostTests>();
+        var factory = root.WithWebHostBuilder(host => Configure(host, way, $"{configured.LocalEndpoint}").UseInMemoryQuorum());
+        using var http = factory.CreateClient();
+        var store = factory.Services.GetRequiredService<QuorumStore>();
+
+        await store.PutAsync("settings/Discount", "20");
+        await factory.Services.GetRequiredService<QuorumLocks>().AcquireAsync("job");
+
+        await Eventually.ShouldBeAsync(async () => await http.GetStringAsync(http.BaseAddress) == "20", "the setting arrives");
+        (await store.RangeAsync(StoreRange.All)).Entries.Select(entry => $"{entry.Key}".Split('/')[0]).Distinct()
+            .ShouldBe(["data-protection", "job", "settings"]);
+        configured.Pending().ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_test_can_fill_the_node_first_and_keeps_it()
+    {
+        await using var node = await QuorumNode.StartLocalAsync();
+        await node.Store.PutAsync("settings/Discount", "5");
+
+        await using (var root = new WebApplicationFactory<TestHostTests>())
+        {
+            using var http = root.WithWebHostBuilder(host => Configure(host, "builder", "missing").UseInMemoryQuorum(node)).CreateClient();
+            (await http.GetStringAsync(http.BaseAddress)).ShouldBe("5");
+        }
+
+        (await node.Store.GetAsync("settings/Discount")).ShouldNotBeNull();
+    }
+
+    internal static void RunService(string[] args)
+    {
+        var builder = WebApplication.CreateBuilder(args);
+        builder.Logging.ClearProviders();
+        var way = builder.Configuration["way"];
+        var address = builder.Configuration["cluster"]!;
+        if (way == "builder") builder.AddQuorumClient(address);
+        if (way == "services") builder.Services.AddQuorumClient(address);
+        if (way == "node") builder.Services.AddActorQuorum(NodeOptions.Local() with { JoinAddresses = [address] }).AddActorQuorumServer();
+        builder.AddQuorumConfiguration("settings/", patience: Eventually.Deadline);
+        builder.Services.AddQuorumLocks().AddQuorumRegistration("shop").AddQuorumDiscovery();
+        builder.Services.AddDataProtection().PersistKeysToQuorum();
+        var app = builder.Build();
+        app.MapGet("/", () => app.Configuration["Discount"]);
+        app.Run();
+    }
+
+    private static IWebHostBuilder Configure(IWebHostBuilder host, string way, string cluster) => host
+        .UseSetting("way", way).UseSetting("cluster", cluster).UseSetting("hostBuilder:reloadConfigOnChange", "false")
+        .UseContentRoot(AppContext.BaseDirectory);
+}
