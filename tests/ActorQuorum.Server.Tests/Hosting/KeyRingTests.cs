@@ -1,11 +1,14 @@
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.AspNetCore.DataProtection;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
+using ActorQuorum.Tests.ActorSystems;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace ActorQuorum.Server.Tests.Hosting;
 
@@ -44,6 +47,31 @@ public sealed class KeyRingTests
             other.Get<IKeyManager>().CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(90));
             await Eventually.ShouldBeAsync(() => cached.IsCancellationRequested, "the cache has expired");
         }
+    }
+
+    [Fact]
+    public async Task A_key_for_another_certificate_is_named_and_not_answered_with_a_new_one()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var log = new RecordingLoggers();
+        await using var app = await Replica.StartAsync(
+            served.Connection, builder => builder.Services.AddDataProtection().PersistKeysToQuorum("ring/"), log);
+        var follower = app.Services.GetServices<IHostedService>().OfType<KeyRingFollower>().Single();
+        await follower.StopAsync(default);
+        follower.HasOnlyAddedUnreadableKeys().ShouldBeFalse();
+
+        using var rsa = RSA.Create();
+        using var certificate = new CertificateRequest("CN=other", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            .CreateSelfSigned(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+        await using var other = await Replica.StartAsync(
+            served.Connection,
+            builder => builder.Services.AddDataProtection().PersistKeysToQuorum("ring/").ProtectKeysWithCertificate(certificate));
+        var key = other.Get<IKeyManager>().CreateNewKey(DateTimeOffset.UtcNow.AddDays(2), DateTimeOffset.UtcNow.AddDays(90));
+
+        follower.HasOnlyAddedUnreadableKeys().ShouldBeTrue();
+        log.Warnings.ShouldContain(line => line.Contains($"{key.KeyId} of another replica"));
+        other.Get<IKeyManager>().RevokeKey(key.KeyId);
+        follower.HasOnlyAddedUnreadableKeys().ShouldBeFalse();
     }
 
     [Fact]
