@@ -13,17 +13,17 @@ internal static class SettingNames
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    /// <summary>A key overrides the values in documents. Of two keys for one setting, the newer one counts.</summary>
-    /// <param name="entries">The keys.</param>
+    /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
+    /// <param name="entries">The keys, in the store's order.</param>
     /// <param name="prefixBytes">The length of their common prefix.</param>
     /// <param name="warnings">Gets a text for each hidden key, and each document that cannot be read. They contain no values.</param>
     public static Dictionary<string, string?> Read(IEnumerable<StoreEntry> entries, int prefixBytes, ISet<string> warnings)
     {
         var keys = new Dictionary<string, StoreEntry>(StringComparer.OrdinalIgnoreCase);
-        foreach (var entry in entries.OrderBy(entry => entry.ModRevision))
+        foreach (var entry in entries)
         {
             var name = new Bytes(entry.Key.Memory[prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
-            if (keys.TryGetValue(name, out var older)) warnings.Add($"'{entry.Key}' hides the older key '{older.Key}': delete one of them");
+            if (keys.TryGetValue(name, out var hidden)) warnings.Add($"'{entry.Key}' hides '{hidden.Key}': delete one of them");
             if (name.Length > 0) keys[name] = entry;
         }
 

@@ -72,7 +72,7 @@ public sealed class SettingsTests
     }
 
     [Fact]
-    public async Task A_JSON_value_binds_and_the_newer_or_more_specific_key_wins()
+    public async Task A_JSON_value_binds_and_a_hidden_key_is_named()
     {
         await using var served = await ServedNode.StartAsync();
         (string Key, string Value)[] keys =
@@ -88,7 +88,7 @@ public sealed class SettingsTests
 
         app.Get<IOptions<Pair>>().Value.ShouldBeEquivalentTo(new Pair { Left = 1, Right = 3 });
         app.Configuration.GetSection("List").Get<int[]>().ShouldBe([4, 5]);
-        (app.Configuration["List"], app.Configuration["Address"], app.Configuration["title"]).ShouldBe(("[4, 5]", "[::1]:80", "new"));
+        (app.Configuration["List"], app.Configuration["Address"], app.Configuration["title"]).ShouldBe(("[4, 5]", "[::1]:80", "old"));
         string.Join('\n', log.Warnings).ShouldMatch("^.*hides.*\n.*Half.*not JSON.*\n.*Broken.*not JSON.*\n.*too many values.*$");
     }
 
