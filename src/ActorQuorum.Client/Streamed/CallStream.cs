@@ -232,7 +232,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     }
 
     /// <summary>Resets the stream if nobody waits for it any more, because a hung node would never end it.</summary>
-    private void OnTimer(IDisposable stream)
+    private void OnTimer(AsyncDuplexStreamingCall<CallBatch, AnswerBatch> stream)
     {
         bool isUseless;
         lock (_gate) isUseless = !_isReady || (_isClosing && _open.Values.All(call => call.HasEnded));

@@ -6,7 +6,6 @@ using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Programs;
-using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Pressure;

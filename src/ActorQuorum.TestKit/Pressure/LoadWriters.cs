@@ -1,6 +1,5 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.TestKit.Cluster.Programs;
-using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Pressure;

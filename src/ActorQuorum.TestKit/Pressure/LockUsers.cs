@@ -1,6 +1,5 @@
 using ActorQuorum.Locks;
 using ActorQuorum.TestKit.Cluster.Programs;
-using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.Pressure;
 

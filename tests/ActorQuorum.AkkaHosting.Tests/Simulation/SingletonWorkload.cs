@@ -52,13 +52,13 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
     private ProgramProcess StartProgram(SimulatedNode node)
     {
         var clock = new DriftingClock(_cluster.Simulation);
-        var store = new QuorumStore(new SimulatedGateway(programs, clock, node));
+        var store = new QuorumStore(new SimulatedGateway(programs.Host, clock, node));
         var setup = new QuorumSetup(store) { SingletonNode = new SimulatedSingletonNode(node, store, clock) };
         var process = new SimulatedProcess(_cluster.Simulation, node.Number, clock, () => node.MaxTurnDelay, extraSetup: setup)
         {
             Host = node.Process,
         };
-        var program = new ProgramProcess(programs, $"the singleton on {node.Name}", process);
+        var program = new ProgramProcess(programs.Host, $"the singleton on {node.Name}", process);
         program.Start(() => RunAsync(program, node));
         return program;
     }
