@@ -55,6 +55,10 @@ internal static partial class ByteSystem
             ? int.Parse(match.Groups[1].ValueSpan, CultureInfo.InvariantCulture)
             : null;
 
+    /// <summary>Whether an error says that stored bytes were passed where their object is needed.</summary>
+    public static bool NeedsObject(Exception error) =>
+        error.InnerException is ArgumentException cause && cause.Message.Contains(nameof(StoredPayload), StringComparison.Ordinal);
+
     [GeneratedRegex(@"Cannot find serializer with id \[(-?[0-9]{1,10})\]")]
     private static partial Regex UnknownSerializer();
 

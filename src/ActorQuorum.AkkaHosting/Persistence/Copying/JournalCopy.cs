@@ -58,7 +58,7 @@ public sealed class JournalCopy
             {
                 moreIds.Add(id);
             }
-            catch (InvalidDataException e) when (hasSnapshotBytes && e.GetBaseException() is MissingMethodException)
+            catch (InvalidDataException e) when (hasSnapshotBytes && ByteSystem.NeedsObject(e))
             {
                 // Akka unwraps the snapshot of a PersistentFSM if its row has no serializer id. The wrapper cannot hold bytes.
                 hasSnapshotBytes = false;
