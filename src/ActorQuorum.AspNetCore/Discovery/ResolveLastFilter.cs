@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.ServiceDiscovery;
 using Microsoft.Extensions.ServiceDiscovery.Http;
@@ -9,13 +10,14 @@ namespace ActorQuorum.AspNetCore.Discovery;
 /// Chooses the replica after a client's other handlers, so that a retry can go to another one. It passes over a replica that refuses the
 /// connection, which a circuit breaker would count against all replicas.
 /// </summary>
-internal sealed class ResolveLastFilter(IServiceDiscoveryHttpMessageHandlerFactory resolvers, QuorumEndpointProviderFactory replicas)
-    : IHttpMessageHandlerBuilderFilter, IDisposable
+/// <remarks>It gets its services at the first request. They need loggers, and a logger can need an HTTP client.</remarks>
+internal sealed class ResolveLastFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter, IDisposable
 {
     private static readonly HttpRequestOptionsKey<ReplicaHandler> s_sender = new(typeof(ReplicaHandler).FullName!);
 
     /// <summary>All clients share one resolver, because each leaves a timer behind at its end (dotnet/extensions#7670).</summary>
-    private readonly HttpMessageInvoker _resolver = new(resolvers.CreateHandler(new ReturningHandler()));
+    private readonly Lazy<HttpMessageInvoker> _resolver =
+        new(() => new(services.GetRequiredService<IServiceDiscoveryHttpMessageHandlerFactory>().CreateHandler(new ReturningHandler())));
 
     public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
     {
@@ -23,15 +25,20 @@ internal sealed class ResolveLastFilter(IServiceDiscoveryHttpMessageHandlerFacto
         var handlers = builder.AdditionalHandlers;
         var resolving = handlers.Where(handler => handler.GetType().Assembly == typeof(ServiceEndpointResolver).Assembly).ToList();
         foreach (var handler in resolving) handlers.Remove(handler);
-        if (resolving.Count > 0) handlers.Add(new ReplicaHandler(_resolver, replicas));
+        if (resolving.Count > 0) handlers.Add(new ReplicaHandler(_resolver, services));
     };
 
-    public void Dispose() => _resolver.Dispose();
+    public void Dispose()
+    {
+        if (_resolver.IsValueCreated) _resolver.Value.Dispose();
+    }
 
-    private sealed class ReplicaHandler(HttpMessageInvoker resolver, QuorumEndpointProviderFactory replicas) : DelegatingHandler
+    private sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, IServiceProvider services) : DelegatingHandler
     {
         /// <summary>Other requests take their turns in between, so one request can meet the same replica again.</summary>
         private const int MaxAttempts = 16;
+
+        private QuorumEndpointProviderFactory Replicas => services.GetRequiredService<QuorumEndpointProviderFactory>();
 
         public Task<HttpResponseMessage> SendResolvedAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
             base.SendAsync(request, cancellationToken);
@@ -44,10 +51,10 @@ internal sealed class ResolveLastFilter(IServiceDiscoveryHttpMessageHandlerFacto
             {
                 try
                 {
-                    return await resolver.SendAsync(request, cancellationToken).ConfigureAwait(false);
+                    return await resolver.Value.SendAsync(request, cancellationToken).ConfigureAwait(false);
                 }
                 catch (HttpRequestException error)
-                    when (error.Data.Contains(s_sender.Key) && attempt < MaxAttempts && replicas.CountReplicas(name) > 1)
+                    when (error.Data.Contains(s_sender.Key) && attempt < MaxAttempts && Replicas.CountReplicas(name) > 1)
                 {
                     // The request was not sent, so any method is safe to repeat.
                 }

@@ -7,6 +7,7 @@ using Grpc.Net.Client;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.ServiceDiscovery;
 
 namespace ActorQuorum.Server.Tests.Hosting;
@@ -16,6 +17,16 @@ public sealed class DiscoveryTests
 {
     private static readonly StoreRange s_shops = StoreRange.StartingWith("services/shop/");
     private static readonly QuorumRegistrationOptions s_lasting = new() { TimeToLive = TimeSpan.FromHours(1), LeaveDelay = TimeSpan.Zero };
+
+    [Fact]
+    public void The_factory_of_HTTP_clients_needs_no_logger_so_that_a_logger_can_use_it()
+    {
+        using var services = new ServiceCollection().AddQuorumClient(Loopback.FreeAddress()).AddQuorumDiscovery()
+            .AddSingleton<ILoggerProvider>(_ => throw new InvalidOperationException("A logger was created."))
+            .BuildServiceProvider();
+
+        Should.NotThrow(services.GetRequiredService<IHttpClientFactory>);
+    }
 
     [Fact]
     public async Task A_replica_is_called_in_turn_and_still_serves_when_it_has_left()
