@@ -12,6 +12,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     : ConfigurationProvider, IConfigurationSource, IDisposable
 {
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
+    private readonly SettingNames _names = new();
     private volatile ILogger _log = NullLogger.Instance;
     private volatile LocalCopy? _copy;
     private volatile HashSet<string> _warnings = [];
@@ -98,7 +99,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
         if (state.Entries == _shown) return;
         _shown = state.Entries;
         HashSet<string> warnings = [];
-        Data = SettingNames.Read(state.Entries.Values, _prefixBytes, warnings);
+        Data = _names.Read(state.Entries.Values, _prefixBytes, warnings);
         foreach (var warning in warnings.Except(_warnings)) Warn(warning);
         _warnings = warnings;
         try

@@ -5,7 +5,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.LiveSettings;
 
 /// <summary>Turns keys into settings. A JSON object or array also gives a setting for each value in it.</summary>
-internal static class SettingNames
+internal sealed class SettingNames
 {
     /// <summary>Each value repeats the names above it. Documents stay text once all such names together exceed this length.</summary>
     private const int MaxExpandedLength = 16 << 20;
@@ -13,11 +13,14 @@ internal static class SettingNames
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
+    /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
+    private Dictionary<Bytes, List<(string Name, string? Value)>> _documents = [];
+
     /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
     /// <param name="entries">The keys, in the store's order.</param>
     /// <param name="prefixBytes">The length of their common prefix.</param>
     /// <param name="warnings">Gets a text for each hidden key, and each document that cannot be read. They contain no values.</param>
-    public static Dictionary<string, string?> Read(IEnumerable<StoreEntry> entries, int prefixBytes, ISet<string> warnings)
+    public Dictionary<string, string?> Read(IEnumerable<StoreEntry> entries, int prefixBytes, ISet<string> warnings)
     {
         var keys = new Dictionary<string, StoreEntry>(StringComparer.OrdinalIgnoreCase);
         foreach (var entry in entries)
@@ -28,28 +31,46 @@ internal static class SettingNames
         }
 
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
+        var previous = _documents;
+        _documents = [];
         var room = MaxExpandedLength;
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = entry.Value.ToString().TrimStart('\uFEFF');
             settings[name] = text;
             if (text.AsSpan().TrimStart() is not ['{' or '[', ..]) continue;
-            try
+            var values = TryExpand(name, text, ref room);
+            if (values is null)
             {
-                using var document = JsonDocument.Parse(text, s_asInAppSettings);
-                List<(string Name, string? Value)> values = [];
-                Expand(name, document.RootElement, values, ref room);
-                foreach (var value in values) settings[value.Name] = value.Value;
+                var reason = room < 0 ? "the JSON documents have too many values" : "it is not JSON";
+                if (previous.TryGetValue(entry.Key, out values)) warnings.Add($"'{entry.Key}' keeps its previous values, because {reason}");
+                else if (room < 0 || LooksLikeJson(text)) warnings.Add($"'{entry.Key}' stays text, because {reason}");
+                if (values is null) continue;
             }
-            catch (Exception error) when (error is JsonException or InvalidOperationException)
-            {
-                // Ordinary text can begin with a bracket too, such as an IPv6 address. It seldom has quotes.
-                if (room < 0) warnings.Add($"'{entry.Key}' stays text, because the JSON documents have too many values");
-                else if (text.Contains('"', StringComparison.Ordinal)) warnings.Add($"'{entry.Key}' stays text, because it is not JSON");
-            }
+
+            _documents[entry.Key] = values;
+            foreach (var value in values) settings[value.Name] = value.Value;
         }
 
         return settings;
+    }
+
+    /// <summary>Ordinary text can begin with a bracket too, such as an IPv6 address. A shell can have removed the quotes.</summary>
+    private static bool LooksLikeJson(ReadOnlySpan<char> text) => text.Contains('"') || (text.TrimStart()[0] == '{' && text.Contains(':'));
+
+    private static List<(string Name, string? Value)>? TryExpand(string name, string text, ref int room)
+    {
+        try
+        {
+            using var document = JsonDocument.Parse(text, s_asInAppSettings);
+            List<(string Name, string? Value)> values = [];
+            Expand(name, document.RootElement, values, ref room);
+            return values;
+        }
+        catch (Exception error) when (error is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
     }
 
     private static void Expand(string name, JsonElement element, List<(string Name, string? Value)> values, ref int room)

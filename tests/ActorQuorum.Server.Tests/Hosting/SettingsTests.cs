@@ -92,6 +92,20 @@ public sealed class SettingsTests
         string.Join('\n', log.Warnings).ShouldMatch("^.*hides.*\n.*Half.*not JSON.*\n.*Broken.*not JSON.*\n.*too many values.*$");
     }
 
+    [Fact]
+    public async Task A_document_with_a_typing_error_keeps_its_values()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("settings/Pair", "{\"Left\": 7}");
+        var log = new RecordingLoggers();
+        await using var app = await Replica.StartAsync(served.Connection, builder => Add(builder), log);
+
+        await served.Store.PutAsync("settings/Pair", "{Left: 8}");
+
+        await Eventually.ShouldBeAsync(() => log.Has("'settings/Pair'"), "the log warns");
+        app.Configuration["Pair:Left"].ShouldBe("7");
+    }
+
     [Theory]
     [InlineData("20%")]
     [InlineData("200")]
