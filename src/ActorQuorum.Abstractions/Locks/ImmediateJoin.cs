@@ -41,8 +41,11 @@ internal sealed class ImmediateJoin(QuorumStore store, CandidateQueue queue)
     {
         if (sharing == LockSharing.None)
         {
-            var (holder, _, readAt) = await _search.FindFirstAsync(name, token).AnyContext();
-            return (holder is null ? 1 : 0, readAt);
+            var request = Candidate.First(name);
+            request.KeysOnly = true;
+            var (oldest, readAt) = await store.RangeAsync(request, token).AnyContext();
+            if (oldest.Kvs.Count == 0) return (1, readAt);
+            if (CandidateKey.Matches(name, oldest.Kvs[0])) return (0, readAt);
         }
 
         var places = sharing.MaxHolders;

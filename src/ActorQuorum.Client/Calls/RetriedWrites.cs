@@ -8,7 +8,8 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>The steps of a write that its caller has already taken.</summary>
 /// <param name="Number">The write's number, or null if it has none yet.</param>
 /// <param name="Node">The endpoint at which the first attempt has begun, or null.</param>
-internal readonly record struct WriteStart(WriteSession.Write? Number, Endpoint? Node);
+/// <param name="IsSmall">Whether the request is known to be so small that a stuck attempt can get a copy.</param>
+internal readonly record struct WriteStart(WriteSession.Write? Number, Endpoint? Node, bool IsSmall);
 
 /// <summary>
 /// Sends writes in a write session, and repeats them until their deadline. A server without sessions, such as etcd, gets each write only
@@ -40,7 +41,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, ReadOnlyMemory<byte> key, Deadline deadline, bool isNewMethod = false,
         WriteStart begun = default, CancellationToken cancellationToken = default)
     {
-        for (; ; begun = default)
+        for (; ; begun = new(Number: null, Node: null, begun.IsSmall))
         {
             using var write = begun.Number
                 ?? (Session ?? await OpenAsync(key.IsEmpty, deadline, cancellationToken).AnyContext())?.Begin();
@@ -56,7 +57,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             try
             {
                 return await RepeatAsync(
-                    (node, options) => start(node, options.WithHeaders(metadata)), deadline, isNewMethod, begun.Node, cancellationToken)
+                    (node, options) => start(node, options.WithHeaders(metadata)), deadline, isNewMethod, begun, cancellationToken)
                     .AnyContext();
             }
             catch (CallFailedException e) when (e is { Failure: CallFailure.NotTaken, Message: EtcdErrors.SessionExpired })
@@ -89,7 +90,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
         || e.Message.Contains("Bad gRPC response. Invalid content-type", StringComparison.Ordinal);
 
     private async Task<T> RepeatAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, bool isNewMethod, Endpoint? first,
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, bool isNewMethod, WriteStart begun,
         CancellationToken cancellationToken)
     {
         CallFailedException? unanswered = null;
@@ -99,8 +100,8 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
             TimeSpan pause;
             try
             {
-                return await endpoints.CallWatchedAsync(start, isWrite: true, needsLeader: true, deadline, first, cancellationToken)
-                    .AnyContext();
+                return await endpoints.CallWatchedAsync(
+                    start, isWrite: true, needsLeader: true, deadline, begun.Node, cancellationToken, begun.IsSmall).AnyContext();
             }
             catch (ObjectDisposedException) when (unanswered is not null)
             {
@@ -133,7 +134,7 @@ internal sealed class RetriedWrites(EndpointGroup endpoints)
                 }
             }
 
-            first = null;
+            begun = begun with { Node = null };
             await Task.Delay(pause, Scheduler.Time, cancellationToken).AnyContext();
         }
     }

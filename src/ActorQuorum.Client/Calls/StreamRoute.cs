@@ -18,6 +18,9 @@ internal sealed class StreamRoute(EndpointGroup endpoints, bool usesWatchLink = 
 
     public bool IsLastOfRound => _round.Count == 1;
 
+    /// <inheritdoc cref="IChannel.ReceivedBytes"/>
+    public long ReceivedBytes => _link?.Channel.ReceivedBytes ?? 0;
+
     /// <summary>Begins an attempt at <see cref="Endpoint"/>.</summary>
     public CallInvoker Begin()
     {

@@ -8,7 +8,7 @@ namespace ActorQuorum.Client.Calls;
 /// <remarks>
 /// If the call's endpoint fails its check while another one passes, the call is abandoned. If it passes, the call may still be stuck,
 /// because the check can have reached another node behind the same address. Or the call is merely slow. So it keeps running, a copy is
-/// sent beside it, and the first answer counts.
+/// sent beside it, and the first answer counts. A large request or response gets no copy, which would take half of a slow link.
 /// </remarks>
 internal static class WatchedCalls
 {
@@ -24,7 +24,7 @@ internal static class WatchedCalls
     /// <remarks><paramref name="first"/> is the endpoint at which the first attempt has already begun, or null.</remarks>
     public static async Task<T> CallWatchedAsync<T>(
         this EndpointGroup endpoints, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite, bool needsLeader,
-        Deadline deadline, Endpoint? first, CancellationToken cancellationToken)
+        Deadline deadline, Endpoint? first, CancellationToken cancellationToken, bool isSmall = true)
     {
         for (; ; first = null)
         {
@@ -34,7 +34,7 @@ internal static class WatchedCalls
             await WaitAsync(call, s_patience).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             try
             {
-                return await (call.IsCompleted ? call : watched.SuperviseAsync(call)).AnyContext();
+                return await (call.IsCompleted ? call : watched.SuperviseAsync(call, isSmall ? MaxCopies : 0)).AnyContext();
             }
             catch (OperationCanceledException e)
             {
@@ -56,6 +56,9 @@ internal static class WatchedCalls
         private volatile Endpoint? _endpoint;
         private int _generation;
         private bool _knewNode;
+        private volatile AsyncUnaryCall<T>? _call;
+
+        private bool IsResponseArriving => _call?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
 
         public Task<T> SendAsync(Endpoint? first) =>
             endpoints.CallAsync(StartAttempt, isWrite, needsLeader, deadline.Remaining, first, abandon.Token);
@@ -63,7 +66,7 @@ internal static class WatchedCalls
         public CallFailedException Unanswered(string message, Exception cause) =>
             new(CallFailure.AnswerLost, message, cause) { Address = _endpoint?.Address };
 
-        public async Task<T> SuperviseAsync(Task<T> original)
+        public async Task<T> SuperviseAsync(Task<T> original, int maxCopies)
         {
             List<Task<T>> calls = [original];
             var ended = Task.WhenAny(calls);
@@ -74,7 +77,7 @@ internal static class WatchedCalls
                 var pause = pauses.Next();
                 if (endpoint is not null && await CheckAsync(endpoint, ended).AnyContext())
                 {
-                    if (calls.Count > MaxCopies || !MayReachAnotherNode(endpoint))
+                    if (calls.Count > maxCopies || IsResponseArriving || !MayReachAnotherNode(endpoint))
                     {
                         pause = s_patience;
                     }
@@ -107,7 +110,9 @@ internal static class WatchedCalls
             _generation = endpoint.Link.Generation;
             _knewNode = endpoint.Health.KnowsNode;
             _endpoint = endpoint;
-            return start(endpoint, options);
+            var call = start(endpoint, options);
+            _call = call;
+            return call;
         }
 
         /// <summary>Returns whether the endpoint is ready, while the call still waits. Abandons the call if only others are.</summary>

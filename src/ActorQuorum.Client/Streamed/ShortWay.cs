@@ -15,6 +15,8 @@ internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, Byt
 /// </summary>
 internal sealed class ShortWay(EndpointGroup endpoints)
 {
+    private const int MaxCopiedBytes = 64 << 10;
+
     private readonly RetriedWrites _writes = new(endpoints);
     private readonly Dictionary<Endpoint, SmallCalls> _calls =
         endpoints.Endpoints.ToDictionary(node => node, node => new SmallCalls(node.Calls));
@@ -62,7 +64,7 @@ internal sealed class ShortWay(EndpointGroup endpoints)
             }
         }
 
-        var start = new WriteStart(number, begun is null ? null : node);
+        var start = new WriteStart(number, begun is null ? null : node, write.Request.Length <= MaxCopiedBytes);
         return await _writes.CallAsync(Continue(write, begun, key.IsEmpty), key, deadline, isNewMethod, start, cancellationToken)
             .AnyContext();
     }

@@ -42,9 +42,10 @@ internal sealed class SmallCalls(CallInvoker calls)
         // Only a server without write sessions gets a write without a number, and such a server has no streams either.
         var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is not null);
         if (begun is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
+        var unary = new UnaryAttempt();
         return new(
-            CallAsync(call, begun, options), static _ => Task.FromResult(Metadata.Empty), static _ => Status.DefaultSuccess,
-            static _ => Metadata.Empty, static _ => { }, this);
+            CallAsync(call, begun, options, unary), static unary => ((UnaryAttempt)unary).Headers, static _ => Status.DefaultSuccess,
+            static _ => Metadata.Empty, static _ => { }, unary);
     }
 
     /// <summary>Only a unary call passes its trace on to the server.</summary>
@@ -69,7 +70,7 @@ internal sealed class SmallCalls(CallInvoker calls)
         return false;
     }
 
-    private async Task<ByteString> CallAsync(RawCall raw, OpenCall? begun, CallOptions options)
+    private async Task<ByteString> CallAsync(RawCall raw, OpenCall? begun, CallOptions options, UnaryAttempt unary)
     {
         if (begun is not null)
         {
@@ -81,6 +82,7 @@ internal sealed class SmallCalls(CallInvoker calls)
         try
         {
             using var call = calls.AsyncUnaryCall(raw.Method, null, options, raw.Request);
+            unary.Call = call;
             return await call.ResponseAsync.AnyContext();
         }
         finally
@@ -104,5 +106,15 @@ internal sealed class SmallCalls(CallInvoker calls)
     private async Task RunAsync(CallStream stream)
     {
         if (!await stream.RunAsync(calls).AnyContext()) Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
+    }
+
+    /// <summary>Shows whether a response has begun to arrive. A streamed answer has no headers.</summary>
+    private sealed class UnaryAttempt
+    {
+        private static readonly Task<Metadata> s_none = Task.FromCanceled<Metadata>(new(canceled: true));
+
+        public AsyncUnaryCall<ByteString>? Call { get; set; }
+
+        public Task<Metadata> Headers => Call?.ResponseHeadersAsync ?? s_none;
     }
 }

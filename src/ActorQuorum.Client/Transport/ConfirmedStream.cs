@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Client.Transport;
 
@@ -8,8 +9,10 @@ namespace ActorQuorum.Client.Transport;
 /// </summary>
 /// <param name="inner">The connection, after the TLS handshake if there is one.</param>
 /// <param name="maxWait">When to send requests anyway. Some proxies respond only after the first request.</param>
+/// <param name="onRead">Gets the number of bytes of each read.</param>
 /// <param name="createRefusal">Creates the exception for a rejected connection. It is thrown only if no request was sent.</param>
-internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Func<Exception?, IOException> createRefusal) : Stream
+internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int> onRead, Func<Exception?, IOException> createRefusal)
+    : Stream
 {
     // RFC 9113 §4.1: a frame header starts with three bytes for the length and one for the type.
     private const int FrameHeaderBytes = 9;
@@ -37,8 +40,14 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Func<Excep
         set => throw new NotSupportedException();
     }
 
-    public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
-        _isReplayed ? inner.ReadAsync(buffer, cancellationToken) : ReplayAsync(buffer, cancellationToken);
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        var reading = _isReplayed ? inner.ReadAsync(buffer, cancellationToken) : ReplayAsync(buffer, cancellationToken);
+        var count = await reading.ConfigureAwait(false);
+        onRead(count);
+        return count;
+    }
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
         _hasWritten ? inner.WriteAsync(buffer, cancellationToken) : WritePrefaceAsync(buffer, cancellationToken);

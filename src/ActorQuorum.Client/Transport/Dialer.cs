@@ -7,7 +7,7 @@ namespace ActorQuorum.Client.Transport;
 /// <summary>Opens connections to a host and port. If the host has several addresses, each connection begins with the next one.</summary>
 internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     // A node that has completed a TLS handshake is responsive, but may need time to validate the client's certificate.
     private static readonly TimeSpan s_tlsConfirmTimeout = TimeSpan.FromSeconds(10);
@@ -41,7 +41,7 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
         try
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-            timeout.CancelAfter(s_timeout);
+            timeout.CancelAfter(Timeout);
             var addresses = IPAddress.TryParse(url.IdnHost, out var literal)
                 ? [literal]
                 : await ResolveAsync(url.IdnHost, timeout.Token).ConfigureAwait(false);
@@ -53,13 +53,13 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
         {
             socket.Dispose();
             throw new NotConnectedException(
-                e is OperationCanceledException ? $"no connection in {s_timeout.TotalSeconds:0.#} s" : e.Message.TrimEnd('.'), e,
+                e is OperationCanceledException ? $"no connection in {Timeout.TotalSeconds:0.#} s" : e.Message.TrimEnd('.'), e,
                 isTlsError: e.InnerException is AuthenticationException);
         }
     }
 
     /// <inheritdoc cref="ConfirmedStream"/>
-    public Stream Confirm(Stream connection) => new ConfirmedStream(
-        connection, tls is null ? s_timeout : s_tlsConfirmTimeout,
+    public Stream Confirm(Stream connection, Action<int> onRead) => new ConfirmedStream(
+        connection, tls is null ? Timeout : s_tlsConfirmTimeout, onRead,
         cause => new NotConnectedException(tls is null ? $"it has just stopped, or {RefusalText}" : RefusalText, cause, isTlsError: true));
 }

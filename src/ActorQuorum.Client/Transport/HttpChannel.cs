@@ -14,6 +14,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
     private bool _isDisposed;
     private volatile bool _hasEverConnected;
     private uint _dials;
+    private long _receivedBytes;
 
     /// <remarks>By default, answers have no limit: when a large one arrives, the server has already executed the request.</remarks>
     public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxAnswerBytes)
@@ -27,6 +28,10 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
     public CallInvoker Calls { get; }
 
     public bool HasEverConnected => _hasEverConnected;
+
+    public bool IsOpening => Volatile.Read(ref _current)?.IsOpening == true;
+
+    public long ReceivedBytes => Volatile.Read(ref _receivedBytes);
 
     public void Reconnect()
     {
@@ -54,6 +59,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         try
         {
             var response = await connection.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            connection.OnResponse();
             if (!hasDeadline) connection.KeepFor(response);
             return response;
         }
@@ -76,26 +82,39 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            _current ??= new(CreateHandler());
+            _current ??= CreateConnection();
             _current.Use();
             return _current;
         }
     }
 
-    private SocketsHttpHandler CreateHandler() => new()
+    private HttpConnection CreateConnection()
     {
-        ConnectCallback = ConnectAsync,
-        UseProxy = false,
-        PlaintextStreamFilter = (context, _) => new(_dialer.Confirm(context.PlaintextStream)),
+        var handler = new SocketsHttpHandler
+        {
+            UseProxy = false,
 
-        // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
-        KeepAlivePingDelay = TimeSpan.FromSeconds(5),
-        KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
-    };
+            // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
+            KeepAlivePingDelay = TimeSpan.FromSeconds(5),
+            KeepAlivePingTimeout = TimeSpan.FromSeconds(5),
+        };
+        var connection = new HttpConnection(handler);
+        handler.ConnectCallback = (_, cancellationToken) => ConnectAsync(connection, cancellationToken);
+        handler.PlaintextStreamFilter = (context, _) => new(_dialer.Confirm(context.PlaintextStream, OnRead));
+        return connection;
 
-    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+        void OnRead(int count)
+        {
+            Interlocked.Add(ref _receivedBytes, count);
+            connection.OnProgress();
+        }
+    }
+
+    private async ValueTask<Stream> ConnectAsync(HttpConnection connection, CancellationToken cancellationToken)
     {
+        connection.OnDial();
         var stream = await _dialer.ConnectAsync(Interlocked.Increment(ref _dials) - 1, cancellationToken).ConfigureAwait(false);
+        connection.OnProgress();
         _hasEverConnected = true;
         return stream;
     }

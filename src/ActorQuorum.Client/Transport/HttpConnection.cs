@@ -1,3 +1,5 @@
+using ActorQuorum.Scheduling;
+
 namespace ActorQuorum.Client.Transport;
 
 /// <summary>
@@ -8,6 +10,25 @@ internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageIn
 {
     /// <summary>The channel counts as one use, until it replaces this connection.</summary>
     private int _uses = 1;
+    private long _progressAt = Scheduler.Time.GetTimestamp();
+    private volatile bool _hasResponded;
+
+    /// <inheritdoc cref="IChannel.IsOpening"/>
+    public bool IsOpening => !_hasResponded && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) < Dialer.Timeout;
+
+    public void OnProgress()
+    {
+        if (!_hasResponded) Volatile.Write(ref _progressAt, Scheduler.Time.GetTimestamp());
+    }
+
+    public void OnResponse() => _hasResponded = true;
+
+    /// <summary>The handler dials again by itself when its socket has closed.</summary>
+    public void OnDial()
+    {
+        _hasResponded = false;
+        OnProgress();
+    }
 
     public void Use() => Interlocked.Increment(ref _uses);
 

@@ -20,6 +20,12 @@ internal interface IChannel : IDisposable
     /// <summary>If this is false, no call can have had an effect.</summary>
     bool HasEverConnected { get; }
 
+    /// <summary>Whether the connection has had no response yet, but its handshake has made a step within the time for a dial.</summary>
+    bool IsOpening { get; }
+
+    /// <summary>The bytes that have arrived on all connections, including parts of messages.</summary>
+    long ReceivedBytes { get; }
+
     /// <summary>Gives later calls a new connection, which may reach another node. Running calls keep the old one.</summary>
     void Reconnect();
 }

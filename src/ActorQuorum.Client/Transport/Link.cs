@@ -23,6 +23,9 @@ internal sealed class Link(IChannel channel)
         lock (_gate)
         {
             if (generation != _generation || (_replacedAt is { } at && Scheduler.Time.GetElapsedTime(at) < s_minAge)) return;
+
+            // A handshake with a distant node takes longer than a check. It would never end if each check began it again.
+            if (channel.IsOpening) return;
             _replacedAt = Scheduler.Time.GetTimestamp();
             channel.Reconnect();
             _generation++;

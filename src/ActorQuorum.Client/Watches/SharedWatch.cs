@@ -96,4 +96,7 @@ internal sealed class WatchBuffers
 
     /// <summary>The streams that take no new watches.</summary>
     public int SplitOffStreams { get; set; }
+
+    /// <summary>How many responses with events have arrived.</summary>
+    public long EventResponses { get; set; }
 }

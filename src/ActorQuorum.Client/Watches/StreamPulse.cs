@@ -13,7 +13,12 @@ internal sealed class StreamPulse
     private const int MinPatience = 5;
     private const int MaxPatience = 320;
 
+    /// <summary>More than pings and their answers take in one tick.</summary>
+    private const int MinProgressBytes = 4 << 10;
+
     private int _patience = MinPatience;
+    private long _bytes;
+    private long _responses;
     private int _quietTicks;
     private int _ticksSincePing;
     private bool _awaitsPong;
@@ -32,9 +37,15 @@ internal sealed class StreamPulse
 
     public bool IsSilent => _quietTicks >= (_hasHeard ? _patience : MinPatience);
 
-    public void OnTick()
+    /// <summary>If bytes arrive that belong to no whole response, a large one is on its way, and the node is not silent.</summary>
+    /// <param name="bytes">The bytes that the channel has received so far.</param>
+    /// <param name="responses">The responses with events that all streams of the client have received so far.</param>
+    public void OnTick(long bytes, long responses)
     {
-        _quietTicks++;
+        var isReceiving = bytes - _bytes >= MinProgressBytes && responses == _responses;
+        _quietTicks = isReceiving ? 0 : _quietTicks + 1;
+        _bytes = bytes;
+        _responses = responses;
         _ticksSincePing++;
     }
 
@@ -55,7 +66,7 @@ internal sealed class StreamPulse
         _patience = MinPatience;
     }
 
-    /// <summary>A node that fell silent may have been sending a huge response. The next attempt gets more time, until a pong.</summary>
+    /// <summary>A node that fell silent may have been reading a huge response. The next attempt gets more time, until a pong.</summary>
     public void OnEnded(bool resumes)
     {
         if (resumes && IsSilent && _hasHeard) _patience = Math.Min(2 * _patience, MaxPatience);

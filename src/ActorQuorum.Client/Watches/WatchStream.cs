@@ -125,7 +125,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         using var call = route.Begin().AsyncDuplexStreamingCall(
             EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: ended.Token));
         var sending = SendAsync(call.RequestStream, ended);
-        var ticking = TickAsync(ended);
+        var ticking = TickAsync(route, ended);
         try
         {
             while (await call.ResponseStream.MoveNext(CancellationToken.None).AnyContext())
@@ -143,7 +143,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     }
 
     /// <summary>Ends the stream if its node is silent. A stream without watches is left alone.</summary>
-    private async Task TickAsync(CancellationTokenSource ended)
+    private async Task TickAsync(StreamRoute route, CancellationTokenSource ended)
     {
         for (var isSilent = false; !isSilent;)
         {
@@ -151,7 +151,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
             lock (buffers.Gate)
             {
                 if (_watches.Count == 0) continue;
-                _pulse.OnTick();
+                _pulse.OnTick(route.ReceivedBytes, buffers.EventResponses);
                 _hasRequests.Set();
                 isSilent = _pulse.IsSilent;
             }
@@ -222,6 +222,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     {
         var id = response.Created ? _unconfirmed.Dequeue() : response.WatchId;
         _pulse.OnResponse(isPong: id == PingId);
+        if (response.Events.Count > 0) buffers.EventResponses++;
         if (response.Created && _unconfirmed.Count == MaxUnconfirmed / 2) _hasRequests.Set();
         if (!_byId.TryGetValue(id, out var watch)) return true;
         if (response.Canceled)

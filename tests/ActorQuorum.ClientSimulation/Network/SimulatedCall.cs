@@ -37,13 +37,15 @@ internal sealed class SimulatedCall : IDisposable
 
     public Inbox Answers { get; } = new();
 
+    public Action? Answered { get; set; }
+
     private TimeSpan Now => _entrance.Cluster.Now;
 
     public void Open(SimulatedServer server, string method, Metadata headers, Action onBroken)
     {
         _heardAt = Now;
         _served = new(method, headers, answer => _down.Send(() => Receive(answer)), _reset.Token);
-        _up.Send(() => server.Serve(_served, (status, trailers) => _down.Send(() => End(status, trailers))));
+        _up.Send(() => server.Serve(_served, (status, trailers) => _down.Send(() => Receive(status, trailers))));
         _up.Connect(server.Process);
         CheckConnection(server, onBroken);
     }
@@ -66,7 +68,14 @@ internal sealed class SimulatedCall : IDisposable
     private void Receive(byte[] answer)
     {
         _heardAt = Now;
+        Answered?.Invoke();
         Answers.Add(answer);
+    }
+
+    private void Receive(Status status, Metadata trailers)
+    {
+        Answered?.Invoke();
+        End(status, trailers);
     }
 
     private void CheckConnection(SimulatedServer server, Action onBroken)

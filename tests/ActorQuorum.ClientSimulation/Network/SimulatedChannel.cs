@@ -9,13 +9,21 @@ namespace ActorQuorum.ClientSimulation.Network;
 /// <summary>Replaces HTTP/2 in a client. Its calls end with the statuses that Grpc.Net.Client gives.</summary>
 internal sealed class SimulatedChannel(Entrance entrance, string client, string address, TokenSource? tokens) : CallInvoker, IChannel
 {
+    /// <summary>A message arrives whole, so no headers come before it.</summary>
+    private static readonly Task<Metadata> s_noHeaders = new TaskCompletionSource<Metadata>().Task;
+
     private readonly CancellationTokenSource _closed = new();
     private SimulatedServer? _server;
     private int _dials;
+    private TimeSpan _opensUntil;
 
     public CallInvoker Calls => this;
 
     public bool HasEverConnected { get; private set; }
+
+    public bool IsOpening => _server is not null && entrance.Cluster.Now < _opensUntil;
+
+    public long ReceivedBytes => 0;
 
     public void Reconnect() => _server = null;
 
@@ -43,7 +51,7 @@ internal sealed class SimulatedChannel(Entrance entrance, string client, string 
         _ = OpenAsync(call, method.FullName, [.. options.Headers ?? []]);
         return new(
             new RequestWriter<TRequest>(call, method.RequestMarshaller), call.Answers.Read(method.ResponseMarshaller),
-            Task.FromResult(Metadata.Empty), () => throw new NotSupportedException(), () => Metadata.Empty, call.Dispose);
+            s_noHeaders, () => throw new NotSupportedException(), () => Metadata.Empty, call.Dispose);
     }
 
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
@@ -64,6 +72,7 @@ internal sealed class SimulatedChannel(Entrance entrance, string client, string 
             if (token is not null) headers.Add("authorization", token);
             if (call.Answers.HasEnded) return;
             var server = Connect();
+            call.Answered = () => _opensUntil = _server == server ? default : _opensUntil;
             call.Open(server, method, headers, onBroken: () => _server = _server == server ? null : _server);
         }
         catch (RpcException error)
@@ -79,7 +88,9 @@ internal sealed class SimulatedChannel(Entrance entrance, string client, string 
     private SimulatedServer Connect()
     {
         var isProxy = entrance.Kind == EntranceKind.Proxy;
-        if (isProxy || _server is null or { Process.IsStopped: true }) _server = entrance.Dial(address, _dials++);
+        var isNew = _server is null or { Process.IsStopped: true };
+        if (isNew) _opensUntil = entrance.Cluster.Now + Dialer.Timeout;
+        if (isProxy || isNew) _server = entrance.Dial(address, _dials++);
         HasEverConnected |= isProxy || _server is not null;
         return _server ?? throw new RpcException(isProxy
             ? new(StatusCode.Unavailable, "Bad gRPC response. HTTP status code: 503")
