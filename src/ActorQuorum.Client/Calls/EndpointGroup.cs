@@ -262,7 +262,9 @@ internal sealed class EndpointGroup(IReadOnlyList<Endpoint> endpoints, bool hasL
         catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
         {
             Demote(endpoint);
-            endpoint.Link.Replace(generation);
+
+            // Near the end of a request, a probe has too little time to judge a connection.
+            if (timeLeft / (endpoints.Count + 1) >= s_probeTimeout) endpoint.Link.Replace(generation);
             return (e.Status?.StatusCode == StatusCode.DeadlineExceeded ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
         }
         catch (CallFailedException e)
