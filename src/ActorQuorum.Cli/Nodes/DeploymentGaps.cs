@@ -31,7 +31,8 @@ internal static class DeploymentGaps
         var peerFiles = s_peerFiles.Select(key => (key, (string?)options.Akka.GetString($"{PeerTls}.{key}", null)));
         if (LacksFile(warnings, PeerTls, peerFiles, ValidateReadable))
         {
-            var withoutTls = ConfigurationFactory.ParseString($"{AkkaSection.TlsKey} = off").WithFallback(options.Akka);
+            var noFiles = string.Concat(s_peerFiles.Select(key => $"{PeerTls}.{key} = \"\"\n"));
+            var withoutTls = ConfigurationFactory.ParseString($"{noFiles}{AkkaSection.TlsKey} = off").WithFallback(options.Akka);
             options = options with { Akka = withoutTls, HasInsecurePeers = options.HasInsecurePeers || AkkaSection.HasTls(options.Akka) };
         }
 

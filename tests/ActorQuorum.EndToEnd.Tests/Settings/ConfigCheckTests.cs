@@ -62,9 +62,9 @@ public sealed class ConfigCheckTests
     public async Task A_script_that_this_user_cannot_run_is_a_warning()
     {
         await using var cluster = new RealCluster(1);
-        var file = cluster.Nodes[0].ConfigFile.Replace('\\', '/');
+        var file = cluster.Nodes[0].ConfigFile;
 
-        var check = await CliProcess.SucceedAsync("config", "check", "-c", file, "--set", $"roles.on-leader=\"{file}\"");
+        var check = await CliProcess.SucceedAsync("config", "check", "-c", file, "--set", $"roles.on-leader={file}");
 
         check.Errors.ShouldContain("roles.on-leader");
     }
