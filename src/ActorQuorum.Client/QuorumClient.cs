@@ -56,7 +56,7 @@ public sealed class QuorumClient : IDisposable
     /// <summary>The leases of the cluster.</summary>
     public QuorumLeases Leases { get; }
 
-    /// <summary>What the latest requests have shown. An idle client sends none, so it keeps its state.</summary>
+    /// <summary>The state after the latest requests. An idle client sends none, so it keeps its state.</summary>
     public QuorumClientState State => _endpoints.State;
 
     /// <inheritdoc cref="QuorumStore.EnqueueAsync"/>

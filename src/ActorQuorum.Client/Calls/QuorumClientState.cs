@@ -1,6 +1,6 @@
 namespace ActorQuorum.Client;
 
-/// <summary>What a <see cref="QuorumClient"/> has last learned about its cluster.</summary>
+/// <summary>The last known state of the connection between a <see cref="QuorumClient"/> and its cluster.</summary>
 public enum QuorumClientState
 {
     /// <summary>No node has answered yet, or the one that did has failed a request since.</summary>
