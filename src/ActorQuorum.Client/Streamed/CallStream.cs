@@ -46,6 +46,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private int _wokenCallers;
     private volatile bool _isReady;
     private volatile bool _isClosing;
+    private bool _cannotSend;
 
     public bool IsReady => _isReady;
 
@@ -142,9 +143,16 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             while (await TakeBatchAsync().AnyContext() is { } batch) await requests.WriteAsync(batch).AnyContext();
             await requests.CompleteAsync().AnyContext();
         }
-        catch (Exception e) when (e is RpcException or IOException or InvalidOperationException or OperationCanceledException)
+        catch (Exception e)
+            when (e is RpcException or IOException or HttpRequestException or InvalidOperationException or OperationCanceledException)
         {
-            // The reader of the answers learns why.
+            // Usually the reader fails too. But if .NET has repeated the request on a new connection, only the writer has the old one.
+            lock (_gate)
+            {
+                _isClosing = true;
+                _cannotSend = true;
+                CheckAt(Scheduler.UtcNow + s_usualTime);
+            }
         }
     }
 
@@ -231,11 +239,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
-    /// <summary>Resets the stream if nobody waits for it any more, because a hung node would never end it.</summary>
+    /// <summary>Resets a stream that cannot send, or that nobody waits for any more. Its node might never end it.</summary>
     private void OnTimer(AsyncDuplexStreamingCall<CallBatch, AnswerBatch> stream)
     {
         bool isUseless;
-        lock (_gate) isUseless = !_isReady || (_isClosing && _open.Values.All(call => call.HasEnded));
+        lock (_gate) isUseless = !_isReady || _cannotSend || (_isClosing && _open.Values.All(call => call.HasEnded));
         if (isUseless) stream.Dispose();
         else Check();
     }
@@ -246,7 +254,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         lock (_gate)
         {
             var now = Scheduler.UtcNow;
-            var next = now + maxIdleTime;
+            var next = now + (_cannotSend ? s_usualTime : maxIdleTime);
             foreach (var call in _open.Values)
             {
                 if (call.Deadline <= now) GiveUp(call, new(StatusCode.DeadlineExceeded, ""));
