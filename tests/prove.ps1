@@ -42,6 +42,7 @@ $proofs = [ordered]@{
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
     client   = ('run', '--no-build', '--project', 'tests/ActorQuorum.ClientSimulation', '--', $firstSeed, $lastClientSeed), '^\d+ of \d+ seeds.*'
+    proxies  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'ProxyTests'), '(Failed|Passed|Skipped): +\d+'
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds
     fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'

@@ -119,6 +119,10 @@ public sealed class QuorumException : Exception
     /// <summary>Tells a missing connection, a missing quorum and a missing permission apart.</summary>
     public FailureCause Cause { get; internal init; }
 
+    /// <summary>Whether the request had no effect, and is worth repeating after a pause.</summary>
+    internal bool IsTemporary =>
+        Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded;
+
     /// <summary>Whether the user is logged in, but lacks a permission.</summary>
     internal bool IsKeyDenied => Message.Contains(EtcdErrors.Denied, StringComparison.Ordinal);
 }

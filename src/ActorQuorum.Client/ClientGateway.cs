@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Streamed;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
@@ -18,6 +19,7 @@ internal sealed class ClientGateway : IStoreGateway
     private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
     private static readonly Method<ByteString, ByteString> s_deleteRange = EtcdMethods.Encoded("KV", "DeleteRange");
     private static readonly Method<ByteString, ByteString> s_txn = EtcdMethods.Encoded("KV", "Txn");
+    private static readonly Method<ByteString, ByteString> s_compact = EtcdMethods.Encoded("KV", "Compact");
     private static readonly Method<ByteString, ByteString> s_range = EtcdMethods.Encoded("KV", "Range");
     private static readonly Method<ByteString, ByteString> s_grant = EtcdMethods.Encoded("Lease", "LeaseGrant");
     private static readonly Method<ByteString, ByteString> s_revoke = EtcdMethods.Encoded("Lease", "LeaseRevoke");
@@ -33,7 +35,7 @@ internal sealed class ClientGateway : IStoreGateway
     /// <summary>How long a write waits for the watches of its keys that have begun before it.</summary>
     private static readonly TimeSpan s_maxWaitForWatches = TimeSpan.FromSeconds(1);
 
-    private readonly EndpointGroup _endpoints;
+    private readonly Session _session;
     private readonly TimeSpan _timeout;
     private readonly ShortWay _shortWay;
     private readonly StartRevisions _starts;
@@ -44,34 +46,37 @@ internal sealed class ClientGateway : IStoreGateway
     /// <summary>Each failed renewal without the pool moves the next one to another endpoint, or to another address of it.</summary>
     private uint _blockingFailures;
 
-    public ClientGateway(EndpointGroup endpoints, TimeSpan timeout, WatchBuffers? buffers = null)
+    public ClientGateway(Session session, TimeSpan timeout, WatchBuffers? buffers = null)
     {
-        _endpoints = endpoints;
+        _session = session;
         _timeout = timeout;
-        _shortWay = new(endpoints);
+        _shortWay = new(session);
         _readAnswer = ReadAnswer;
         _starts = new(ReadRevisionAsync);
-        _watches = new(endpoints, _starts, buffers ?? new());
+        _watches = new(session, buffers ?? new());
     }
 
     public long Term => Volatile.Read(ref _term);
 
-    public QuorumException? Outage => _endpoints.LastFailure is { } failure
+    public QuorumException? Outage => _session.Outage is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;
 
     /// <summary>A fifth of a request's time, within limits. A client that is cut off makes one quick attempt.</summary>
     public TimeSpan LeaveTimeout =>
-        TimeSpan.FromSeconds(_endpoints.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
+        TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
 
-    public bool TryKeepAliveWithoutPool(long id, TimeSpan timeout)
+    /// <summary>It uses the current token, which does not expire by default while it is in use.</summary>
+    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
     {
         var failures = Volatile.Read(ref _blockingFailures);
-        var count = (uint)_endpoints.Endpoints.Count;
-        var endpoint = _endpoints.Endpoints[(int)(failures % count)];
-        if (endpoint.TryKeepAliveWithoutPool(id, failures / count, timeout)) return true;
-        Interlocked.CompareExchange(ref _blockingFailures, failures + 1, failures);
-        return false;
+        var count = (uint)_session.Endpoints.Count;
+        var endpoint = _session.Endpoints[(int)(failures % count)];
+        endpoint.Link.Channel.KeepAliveWithoutPool(new(id, endpoint.Login?.Token, failures / count, timeout, isRenewed =>
+        {
+            if (!isRenewed) Interlocked.CompareExchange(ref _blockingFailures, failures + 1, failures);
+            done(isRenewed);
+        }));
     }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -91,11 +96,11 @@ internal sealed class ClientGateway : IStoreGateway
     }
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, cancellationToken);
+        _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, _starts, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        _watches.ReadAsync(keys, fromRevision, kind, cancellationToken);
+        _watches.ReadAsync(keys, fromRevision, kind, _starts, cancellationToken);
 
     /// <summary>A watch that begins "now" must get this write, although it may not have read its first revision yet.</summary>
     private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
@@ -123,6 +128,7 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.Put => s_put,
             CommandKind.DeleteRange => s_deleteRange,
             CommandKind.Txn => s_txn,
+            CommandKind.Compact => s_compact,
             CommandKind.LeaseGrant => s_grant,
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
@@ -158,7 +164,7 @@ internal sealed class ClientGateway : IStoreGateway
     {
         if (result.Error is not (EtcdErrors.Denied or EtcdErrors.LoginFailed or EtcdErrors.NoUser)) return result;
         var (kind, request) = Open(command);
-        return result with { Error = Denials.Explain(result.Error, _endpoints.Current.Login?.Name, Denials.Describe(kind, request.Span)) };
+        return result with { Error = Denials.Explain(result.Error, _session.Current.Login?.Name, Denials.Describe(kind, request.Span)) };
     }
 
     private static (CommandKind Kind, ReadOnlyMemory<byte> Request) Open(ReadOnlyMemory<byte> command) =>
@@ -179,7 +185,7 @@ internal sealed class ClientGateway : IStoreGateway
     /// <summary>With several endpoints, their probes tell which member is at which.</summary>
     private void NoteMember(ResponseHeader header)
     {
-        if (_endpoints.Endpoints is [var only]) only.Health.OnAnswerFrom(header.MemberId);
+        if (_session.Endpoints is [var only]) only.Health.OnAnswerFrom(header.MemberId);
     }
 
     private Task<CommandResult> SendAsync(
@@ -221,8 +227,7 @@ internal sealed class ClientGateway : IStoreGateway
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, ReadOnlyMemory<byte> query,
         CancellationToken cancellationToken)
     {
-        var deadline = Deadline.After(_timeout);
-        var call = _endpoints.CallWatchedAsync(start, isWrite: false, needsLeader: false, deadline, first: null, cancellationToken);
+        var call = _session.CallAsync(start, CallRules.Read(_timeout, Supervision.Copies), cancellationToken);
         return ReadAsync(call, read, query, isWrite: false);
     }
 
@@ -250,7 +255,7 @@ internal sealed class ClientGateway : IStoreGateway
         { Message: EtcdErrors.TooManyRequests } => QuorumError.Overloaded,
         { Status.Detail: EtcdErrors.NoSpace } => QuorumError.NoSpace,
         { Message: "etcdserver: request is too large" } => QuorumError.TooLarge,
-        { Message: RetriedWrites.NeedsUpgrade } => QuorumError.UpgradeNeeded,
+        { Message: EtcdErrors.NeedsUpgrade } => QuorumError.UpgradeNeeded,
         { Failure: CallFailure.Refused or CallFailure.WrongEndpoint } => QuorumError.Refused,
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Telemetry;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Scheduling;
@@ -15,7 +16,7 @@ public sealed class QuorumClient : IDisposable
     /// <summary>The name of the client's <c>ActivitySource</c> and of its <c>Meter</c>, for OpenTelemetry.</summary>
     public const string TelemetryName = TracedGateway.Name;
 
-    private readonly EndpointGroup _endpoints;
+    private readonly Session _session;
 
     /// <summary>Creates a client, which connects on the first request.</summary>
     /// <param name="endpoints">The nodes' client addresses: <c>host:port</c>, or <c>https://host:port</c> for TLS.</param>
@@ -33,7 +34,7 @@ public sealed class QuorumClient : IDisposable
     {
     }
 
-    internal QuorumClient(QuorumClientOptions options, ChannelFactory? channels)
+    internal QuorumClient(QuorumClientOptions options, ChannelFactory? channels, Func<IStoreGateway, IStoreGateway>? decorate = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         string[] addresses = [.. options.Endpoints.SelectMany(EndpointAddress.Split).Select(ParseAddress).Distinct()];
@@ -45,9 +46,11 @@ public sealed class QuorumClient : IDisposable
             ? new Login(user, options.Password ?? "", Scheduler.Time) { ReadOptions = options.ReadAgain }
             : null;
         var endpoints = addresses.Select(address => new Endpoint(address, login, tls, channels: channels));
-        _endpoints = new([.. endpoints], login is not null, options.PrefersLeader);
-        var gateway = new TracedGateway(new ClientGateway(_endpoints, options.RequestTimeout), _endpoints);
-        (Store, Leases) = (new(gateway), new(gateway));
+        _session = new([.. endpoints], options.PrefersLeader);
+        IStoreGateway gateway = new TracedGateway(new ClientGateway(_session, options.RequestTimeout), _session);
+        Gateway = decorate?.Invoke(gateway) ?? gateway;
+        Store = new(Gateway);
+        Leases = new(Gateway);
     }
 
     /// <summary>The key-value store of the cluster.</summary>
@@ -56,8 +59,10 @@ public sealed class QuorumClient : IDisposable
     /// <summary>The leases of the cluster.</summary>
     public QuorumLeases Leases { get; }
 
-    /// <summary>The state after the latest requests. An idle client sends none, so it keeps its state.</summary>
-    public QuorumClientState State => _endpoints.State;
+    /// <summary>The state after the latest requests and watches. A client that has neither keeps its state.</summary>
+    public QuorumClientState State => _session.State;
+
+    internal IStoreGateway Gateway { get; }
 
     /// <inheritdoc cref="QuorumStore.EnqueueAsync"/>
     /// <remarks>While authentication is enabled, only root may call a processor.</remarks>
@@ -65,10 +70,10 @@ public sealed class QuorumClient : IDisposable
         Store.EnqueueAsync(name, payload, cancellationToken);
 
     /// <summary>Closes the connections. Requests in progress fail.</summary>
-    public void Dispose() => _endpoints.Dispose();
+    public void Dispose() => _session.Dispose();
 
     /// <summary>Returns a store on the same connections, without spans, and with another timeout.</summary>
-    internal QuorumStore OpenProbe(TimeSpan timeout) => new(new ClientGateway(_endpoints, timeout));
+    internal QuorumStore OpenProbe(TimeSpan timeout) => new(new ClientGateway(_session, timeout));
 
     private static string ParseAddress(string endpoint) => EndpointAddress.Parse(endpoint)
         ?? throw new ArgumentException(

@@ -5,19 +5,44 @@ namespace ActorQuorum.DistributedLock;
 
 /// <summary>Gives one way to take a lock the four forms that DistributedLock's interfaces have for each.</summary>
 /// <param name="description">Names the lock in an error, such as <c>The semaphore exports</c>.</param>
+/// <param name="isStrict">See <see cref="QuorumDistributedLockProvider.IsStrict"/>.</param>
 /// <param name="tryAcquire">Waits for a limited time.</param>
-internal sealed class Acquisition(string description, Func<TimeSpan, CancellationToken, Task<QuorumLock?>> tryAcquire)
+internal sealed class Acquisition(string description, bool isStrict, Func<TimeSpan, CancellationToken, Task<QuorumLock?>> tryAcquire)
 {
-    public async ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        await tryAcquire(timeout, cancellationToken).ConfigureAwait(false) is { } held ? new QuorumDistributedLockHandle(held) : null;
+    public Task<QuorumDistributedLockHandle?> TryTakeAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        Check(timeout);
+        return TakeCheckedAsync(timeout, cancellationToken);
+    }
 
-    public async ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        await TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken).ConfigureAwait(false)
-            ?? throw new TimeoutException($"{description} could not be acquired within {timeout}.");
+    public Task<QuorumDistributedLockHandle> TakeAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        RequireAsync(TryTakeAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken), timeout);
 
-    public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
-        Blocking.Run(() => TryAcquireAsync(timeout, cancellationToken).AsTask());
+    public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        AsInterfaceAsync(TryTakeAsync(timeout, cancellationToken));
 
-    public IDistributedSynchronizationHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        Blocking.Run(() => AcquireAsync(timeout, cancellationToken).AsTask());
+    public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        AsInterfaceAsync(TakeAsync(timeout, cancellationToken)!)!;
+
+    public QuorumDistributedLockHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
+        Blocking.Run(() => TryTakeAsync(timeout, cancellationToken));
+
+    public QuorumDistributedLockHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        Blocking.Run(() => TakeAsync(timeout, cancellationToken));
+
+    private static async ValueTask<IDistributedSynchronizationHandle?> AsInterfaceAsync(Task<QuorumDistributedLockHandle?> taking) =>
+        await taking.ConfigureAwait(false);
+
+    /// <summary>DistributedLock throws before it returns a task.</summary>
+    private void Check(TimeSpan timeout)
+    {
+        if (!isStrict || timeout == Timeout.InfiniteTimeSpan || timeout.TotalMilliseconds is >= 0 and <= int.MaxValue) return;
+        throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use a time from zero to 24 days, or Timeout.InfiniteTimeSpan.");
+    }
+
+    private async Task<QuorumDistributedLockHandle?> TakeCheckedAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+        await tryAcquire(timeout, cancellationToken).ConfigureAwait(false) is { } held ? new(held, isStrict) : null;
+
+    private async Task<QuorumDistributedLockHandle> RequireAsync(Task<QuorumDistributedLockHandle?> taking, TimeSpan? timeout) =>
+        await taking.ConfigureAwait(false) ?? throw new TimeoutException($"{description} could not be acquired within {timeout}.");
 }

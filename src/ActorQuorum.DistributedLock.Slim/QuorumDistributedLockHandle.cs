@@ -8,21 +8,40 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
 {
     private readonly QuorumLock _heldLock;
 
-    internal QuorumDistributedLockHandle(QuorumLock heldLock) => _heldLock = heldLock;
+    /// <summary>Null unless the provider is strict.</summary>
+    private readonly Abandonment? _abandonment;
+    private volatile bool _isDisposed;
+
+    internal QuorumDistributedLockHandle(QuorumLock heldLock, bool isStrict)
+    {
+        _heldLock = heldLock;
+        _abandonment = isStrict ? new(heldLock) : null;
+    }
 
     /// <inheritdoc cref="QuorumLock.FencingToken"/>
     public long FencingToken => _heldLock.FencingToken;
 
     /// <inheritdoc cref="QuorumLock.Lost"/>
-    public CancellationToken HandleLostToken => _heldLock.Lost;
+    public CancellationToken HandleLostToken =>
+        _isDisposed && _abandonment is not null ? throw new ObjectDisposedException(GetType().Name) : _heldLock.Lost;
 
     /// <summary>Releases the lock synchronously.</summary>
     public void Dispose() => Blocking.Run(async () =>
     {
-        await _heldLock.DisposeAsync().ConfigureAwait(false);
+        await DisposeAsync().ConfigureAwait(false);
         return true;
     });
 
     /// <inheritdoc cref="QuorumLock.DisposeAsync"/>
-    public ValueTask DisposeAsync() => _heldLock.DisposeAsync();
+    public ValueTask DisposeAsync()
+    {
+        _isDisposed = true;
+        return _heldLock.DisposeAsync();
+    }
+
+    /// <summary>Releases the lock when the handle is collected. A second release does nothing.</summary>
+    private sealed class Abandonment(QuorumLock heldLock)
+    {
+        ~Abandonment() => _ = Task.Run(() => heldLock.DisposeAsync().AsTask());
+    }
 }

@@ -8,13 +8,20 @@ namespace ActorQuorum.DistributedLock;
 public sealed class QuorumDistributedLockProvider(QuorumLocks locks)
     : IDistributedLockProvider, IDistributedSemaphoreProvider, IDistributedReaderWriterLockProvider
 {
+    /// <summary>Whether the locks follow three further rules of DistributedLock's own providers. The default is false.</summary>
+    /// <remarks>
+    /// A handle that is collected as garbage releases its lock. <c>HandleLostToken</c> throws after the disposal. A timeout that is
+    /// negative, or longer than <see cref="int.MaxValue"/> milliseconds, throws at once.
+    /// </remarks>
+    public bool IsStrict { get; init; }
+
     /// <summary>Creates a lock object without acquiring it or contacting the cluster.</summary>
     /// <param name="name">The name of the lock. It can be any string, and no character has a special meaning.</param>
     /// <returns>The lock.</returns>
     public QuorumDistributedLock CreateLock(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return new(locks, name);
+        return new(locks, name, IsStrict);
     }
 
     /// <summary>Creates a semaphore without acquiring it. Its places are given out in the order of arrival.</summary>
@@ -25,7 +32,7 @@ public sealed class QuorumDistributedLockProvider(QuorumLocks locks)
     {
         ArgumentNullException.ThrowIfNull(name);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
-        return new QuorumSemaphore(locks, name, maxCount);
+        return new QuorumSemaphore(locks, name, maxCount, IsStrict);
     }
 
     /// <summary>Creates a reader-writer lock without acquiring it. A waiting writer holds up later readers.</summary>
@@ -34,7 +41,7 @@ public sealed class QuorumDistributedLockProvider(QuorumLocks locks)
     public IDistributedReaderWriterLock CreateReaderWriterLock(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return new QuorumReaderWriterLock(locks, name);
+        return new QuorumReaderWriterLock(locks, name, IsStrict);
     }
 
     IDistributedLock IDistributedLockProvider.CreateLock(string name) => CreateLock(name);

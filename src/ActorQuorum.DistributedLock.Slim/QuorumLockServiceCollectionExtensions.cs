@@ -27,4 +27,19 @@ public static class QuorumLockServiceCollectionExtensions
         services.TryAddSingleton<IDistributedReaderWriterLockProvider, QuorumDistributedLockProvider>();
         return services;
     }
+
+    /// <summary>Like <see cref="AddQuorumLocks"/>, with providers that are <see cref="QuorumDistributedLockProvider.IsStrict"/>.</summary>
+    /// <inheritdoc cref="AddQuorumLocks"/>
+    public static IServiceCollection AddStrictQuorumLocks(
+        this IServiceCollection services, Func<IServiceProvider, QuorumStore>? store = null, QuorumLockOptions? options = null)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        services.TryAddSingleton<IDistributedLockProvider>(Create);
+        services.TryAddSingleton<IDistributedSemaphoreProvider>(Create);
+        services.TryAddSingleton<IDistributedReaderWriterLockProvider>(Create);
+        return services.AddQuorumLocks(store, options);
+
+        static QuorumDistributedLockProvider Create(IServiceProvider provider) =>
+            new(provider.GetRequiredService<QuorumLocks>()) { IsStrict = true };
+    }
 }

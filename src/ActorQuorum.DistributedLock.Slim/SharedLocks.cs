@@ -3,10 +3,10 @@ using Medallion.Threading;
 
 namespace ActorQuorum.DistributedLock;
 
-internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount) : IDistributedSemaphore
+internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount, bool isStrict) : IDistributedSemaphore
 {
     private readonly Acquisition _place = new(
-        $"The semaphore {name}", (wait, stop) => locks.TryAcquireSemaphoreAsync(LockName.ToValid(name), maxCount, wait, stop));
+        $"The semaphore {name}", isStrict, (wait, stop) => locks.TryAcquireSemaphoreAsync(LockName.ToValid(name), maxCount, wait, stop));
 
     public string Name => name;
 
@@ -26,13 +26,13 @@ internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCou
 }
 
 /// <summary>Its write lock is the plain lock of the same name.</summary>
-internal sealed class QuorumReaderWriterLock(QuorumLocks locks, string name) : IDistributedReaderWriterLock
+internal sealed class QuorumReaderWriterLock(QuorumLocks locks, string name, bool isStrict) : IDistributedReaderWriterLock
 {
     private readonly Acquisition _read =
-        new($"The read lock {name}", (wait, stop) => locks.TryAcquireReadAsync(LockName.ToValid(name), wait, stop));
+        new($"The read lock {name}", isStrict, (wait, stop) => locks.TryAcquireReadAsync(LockName.ToValid(name), wait, stop));
 
     private readonly Acquisition _write =
-        new($"The write lock {name}", (wait, stop) => locks.TryAcquireAsync(LockName.ToValid(name), wait, stop));
+        new($"The write lock {name}", isStrict, (wait, stop) => locks.TryAcquireAsync(LockName.ToValid(name), wait, stop));
 
     public string Name => name;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
@@ -24,6 +23,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     // As in grpc-go, a message may exceed the request size limit by this much, to allow for its other fields.
     private const int MessageOverheadBytes = 512 << 10;
 
+    private readonly NodeServices _node;
     private readonly ServerServices _services;
     private readonly MetricExport _metrics;
     private readonly GrpcRoutes _routes;
@@ -41,16 +41,22 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         TimeProvider time, ILogger log)
     {
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
-        var leader = new LeaderRequirement(node, time);
         Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
         _metrics = new(node, metrics, Budget);
-        _services = new(node, limits, server, messageLimitBytes, Budget, admin, isTls, Calls, Instruments, time, log);
+        var host = new ServiceHost(Budget, Instruments, time, log)
+        {
+            IsAdminAddress = admin is null ? null : admin.Matches,
+            IsTls = isTls,
+            Stopping = Calls.BegunToken,
+            LongCallsEnd = Calls.LongCallsEnd,
+        };
+        _node = new(node, limits, server, host);
+        _services = new(node, _node, host, messageLimitBytes, Calls);
         RequestServices = _services.Provider;
         _routes = _services.BuildRoutes();
-        _grpc = new(
-            leader, new(messageLimitBytes, Budget, time), Budget, _services.Streams, _services.Clients, Instruments, _services.Startup);
-        _direct = new(_services.Keys, _grpc, Calls, _services.Startup, leader, admin, Budget, _services.Clients, Instruments, log);
-        _gateway = new(_services.Methods, leader, messageLimitBytes, Budget, _services.Streams, _services.Clients, Instruments, time);
+        _grpc = new(_node, new(messageLimitBytes, Budget, time), Budget, Instruments);
+        _direct = new(_node, _grpc, Calls, admin, Budget, Instruments);
+        _gateway = new(_services.Methods, _node.Leader, messageLimitBytes, Budget, _node.Streams, _node.Clients, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);
         _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
         _browsers = new(node, server);
@@ -102,6 +108,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     public void Dispose()
     {
         _metrics.Dispose();
+        _node.Dispose();
         _services.Dispose();
         _openWarning.Dispose();
         Calls.Dispose();

@@ -1,3 +1,4 @@
+using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Abstractions;
 using Microsoft.AspNetCore.Http;
@@ -9,27 +10,27 @@ namespace ActorQuorum.Server;
 /// Passes Kestrel's requests to the API. ASP.NET Core's host is not used, because it would install process-wide signal handlers and
 /// trace every request.
 /// </summary>
-internal sealed class HttpApplication(EtcdApi api, RequestDelegate handle) : IHttpApplication<HttpContext>
+internal sealed class HttpApplication(EtcdApi api, RequestDelegate handle) : IHttpApplication<HttpCall>
 {
-    public HttpContext CreateContext(IFeatureCollection contextFeatures)
+    public HttpCall CreateContext(IFeatureCollection contextFeatures)
     {
         contextFeatures[typeof(IServiceProvidersFeature)] = api;
-        if (contextFeatures is not IHostContextContainer<HttpContext> container)
-        {
-            return new DefaultHttpContext(contextFeatures);
-        }
 
-        // Reuse the context from the previous request.
-        if (container.HostContext is DefaultHttpContext cached)
-        {
-            cached.Initialize(contextFeatures);
-            return cached;
-        }
-
-        return container.HostContext = new DefaultHttpContext(contextFeatures);
+        // Kestrel keeps the object of the previous request, so that a call allocates none.
+        var container = contextFeatures as IHostContextContainer<HttpCall>;
+        var call = container?.HostContext;
+        if (call is null) call = new(new DefaultHttpContext(contextFeatures));
+        else ((DefaultHttpContext)call.Http).Initialize(contextFeatures);
+        container?.HostContext = call;
+        contextFeatures[typeof(HttpCall)] = call;
+        return call;
     }
 
-    public void DisposeContext(HttpContext context, Exception? exception) => ((DefaultHttpContext)context).Uninitialize();
+    public void DisposeContext(HttpCall context, Exception? exception)
+    {
+        context.Reset();
+        ((DefaultHttpContext)context.Http).Uninitialize();
+    }
 
-    public Task ProcessRequestAsync(HttpContext context) => handle(context);
+    public Task ProcessRequestAsync(HttpCall context) => handle(context.Http);
 }

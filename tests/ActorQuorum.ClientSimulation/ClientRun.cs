@@ -1,13 +1,13 @@
 using ActorQuorum.Client;
-using ActorQuorum.ClientSimulation.Network;
 using ActorQuorum.ClientSimulation.Workloads;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Calls;
 
 namespace ActorQuorum.ClientSimulation;
 
 /// <summary>One seed: services with real clients, in surroundings that the seed draws, under one fault after another.</summary>
-internal sealed class ClientRun : IDisposable
+internal sealed class ClientRun
 {
     private const int Faults = 3;
     private static readonly TimeSpan s_rush = TimeSpan.FromMilliseconds(400);
@@ -24,6 +24,7 @@ internal sealed class ClientRun : IDisposable
     private readonly Excuses _excuses;
     private readonly Users _users;
     private readonly KeyWorkload _keys = new();
+    private readonly LeaderWorkload _leaders = new();
     private readonly LockWorkload _locks;
     private readonly List<(SimulatedProgram Program, Service Service)> _services = [];
 
@@ -31,6 +32,7 @@ internal sealed class ClientRun : IDisposable
     {
         _cluster = new(nodes: 3, seed);
         _entrance = new(_cluster, Draw(Enum.GetValues<EntranceKind>()));
+        _cluster.Servers.HasUsers = true;
         _locks = new(Draw(Enum.GetValues<LockKind>()));
         _excuses = new(_cluster);
         _users = new(_cluster);
@@ -40,12 +42,13 @@ internal sealed class ClientRun : IDisposable
     /// <returns>The violated guarantee or null, and a description of the run.</returns>
     public static (string? Violated, string Report) Execute(ulong seed)
     {
-        using var run = new ClientRun(seed);
+        var run = new ClientRun(seed);
         var title = $"seed {seed}, {run._entrance.Kind}";
         try
         {
             run.Run();
-            return (null, $"{title}: {run._keys.Writes} writes, {run._locks.Taken} locks, trace {run._cluster.TraceHash:x}");
+            return (null, $"{title}: {run._keys.Writes} writes, {run._locks.Taken} locks, {run._leaders.Terms} terms, "
+                + $"trace {run._cluster.TraceHash:x}");
         }
         catch (Exception error) when (error is GuaranteeViolationException or SimulationFailedException or TimeoutException)
         {
@@ -56,27 +59,25 @@ internal sealed class ClientRun : IDisposable
         }
     }
 
-    public void Dispose() => _entrance.Dispose();
-
     private void Run()
     {
         _cluster.RunUntilLeader();
         if (Draw([true, false])) _users.Enable();
         _cluster.RunFor(TimeSpan.FromSeconds(2));
-        _entrance.CheckHealth();
         AddService();
         AddService();
         _cluster.RunFor(TimeSpan.FromSeconds(1));
         var contenders = 1 << _cluster.Random.Next(7);
-        var alone = Rush(1);
-        var together = Rush(contenders);
+        var wait = TimeSpan.FromMilliseconds(Draw([0, 0, 5]));
+        var alone = Rush(1, wait);
+        var together = Rush(contenders, wait);
         if (alone == 0 || 2 * together < alone)
             throw new GuaranteeViolationException("FreeLocksAreTaken", $"one caller wins {alone} times, and {contenders} win {together}");
         foreach (var (program, service) in _services) program.Run(async _ => _locks.Start(service));
         for (var i = 0; i < Faults; i++)
         {
             _cluster.RunFor(TimeSpan.FromMilliseconds(_cluster.Random.Next(2000)));
-            Draw<Action>([CutNode, PauseNode, CrashNode, LoseQuorum, CutClient, CloseEntrance, ChangePassword])();
+            Draw<Action>([CutNode, PauseNode, CrashNode, LoseQuorum, CutClient, SlowClient, BlockPool, CloseEntrance, ChangePassword])();
             _cluster.RunFor(s_calm);
         }
     }
@@ -84,29 +85,30 @@ internal sealed class ClientRun : IDisposable
     private T Draw<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];
 
     private QuorumClientOptions ReadOptions() =>
-        new() { Endpoints = _entrance.Addresses, User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
+        _entrance.Options with { User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
 
     private void AddService()
     {
         var program = _cluster.StartProgram($"service{_services.Count + 1}");
         program.Run(async context =>
         {
-            var client = new QuorumClient(ReadOptions(), (to, tokens) => new SimulatedChannel(_entrance, context.Name, to, tokens));
-            var service = new Service(context, client.Store, new(client.Store), _excuses);
+            var client = _entrance.Connect(program.Link, () => program.Process, ReadOptions());
+            var service = new Service(context, client, new(client.Store), _excuses);
             _services.Add((program, service));
             _keys.Start(service);
+            _leaders.Start(service);
         });
     }
 
     /// <summary>Returns how often the callers get the lock.</summary>
-    private int Rush(int callers)
+    private int Rush(int callers, TimeSpan wait)
     {
         var before = _locks.Taken;
         var until = _cluster.Now + s_rush;
         for (var i = 0; i < callers; i++)
         {
             var (program, service) = Draw(_services);
-            program.Run(async _ => service.Start(_ => _locks.RushAsync(service, until)));
+            program.Run(async _ => service.Start(_ => _locks.RushAsync(service, wait, until)));
         }
 
         _cluster.RunFor(2 * s_rush);
@@ -143,11 +145,34 @@ internal sealed class ClientRun : IDisposable
 
     private void CutClient()
     {
-        _entrance.CutClient = Draw(_services).Program.Name;
-        _cluster.TraceFault($"cut off {_entrance.CutClient}");
-        _excuses.Add(_entrance.CutClient, s_fault);
+        Cut(Draw(_services).Program);
         RunDuringFault();
-        _entrance.CutClient = null;
+    }
+
+    private void Cut(SimulatedProgram program)
+    {
+        _cluster.TraceFault($"cut off {program.Name}");
+        program.Link.CutUntil = _cluster.Now + s_fault;
+        _excuses.Add(program.Name, s_fault);
+    }
+
+    private void SlowClient()
+    {
+        var program = Draw(_services).Program;
+        _cluster.TraceFault($"slow down the link of {program.Name}");
+        program.Link.MaxSlowLatency = TimeSpan.FromMilliseconds(200);
+        program.Link.SlowUntil = _cluster.Now + s_fault;
+        RunDuringFault();
+    }
+
+    /// <summary>The service must keep its locks. If it is also cut off, it must learn of their loss in time.</summary>
+    private void BlockPool()
+    {
+        var program = Draw(_services).Program;
+        _cluster.BlockPool(program, s_fault);
+        _excuses.AddBlockedPool(program.Name, s_fault);
+        if (Draw([true, false])) Cut(program);
+        _cluster.RunFor(s_fault);
     }
 
     private void CloseEntrance()
@@ -163,12 +188,15 @@ internal sealed class ClientRun : IDisposable
         _users.ChangePassword();
     }
 
-    /// <summary>Sometimes, a service starts during the fault.</summary>
+    /// <summary>Sometimes, a service starts during the fault, or the host of a leader service stops.</summary>
     private void RunDuringFault()
     {
         var before = TimeSpan.FromMilliseconds(_cluster.Random.Next(3000));
         _cluster.RunFor(before);
+        var endsAt = _cluster.Now + s_fault - before;
         if (_cluster.Random.Next(3) == 0) AddService();
-        _cluster.RunFor(s_fault - before);
+        var (program, service) = Draw(_services);
+        if (_cluster.Random.Next(2) == 0) program.Run(async _ => service.Start(_leaders.RestartAsync));
+        _cluster.RunFor(endsAt - _cluster.Now);
     }
 }

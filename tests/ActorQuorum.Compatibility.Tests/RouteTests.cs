@@ -1,3 +1,4 @@
+using System.Reflection;
 using ActorQuorum.Compatibility.Tests.Items;
 using ActorQuorum.Server;
 using ActorQuorum.Server.Gateway;
@@ -9,7 +10,8 @@ namespace ActorQuorum.Compatibility.Tests;
 [Collection(nameof(RunningNodes))]
 public sealed class RouteTests(RunningNodes nodes)
 {
-    private static readonly MethodDescriptor[] s_methods = [.. ProtobufItems.FindMethods(typeof(EtcdServer).Assembly)];
+    private static readonly MethodDescriptor[] s_methods =
+        [.. new[] { typeof(EtcdServer).Assembly, Assembly.Load("ActorQuorum.Services") }.SelectMany(ProtobufItems.FindMethods)];
 
     [Fact]
     public async Task A_running_node_serves_the_released_routes()

@@ -10,36 +10,50 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Client = "src/ActorQuorum.Client/";
     private const string Locks = "src/ActorQuorum.Abstractions/Locks/";
+    private const string Leadership = "src/ActorQuorum.Hosting/GenericHost/LockLeadership.cs";
     private const int MaxSeeds = 200;
 
     private static readonly (string Guarantee, Mutant Bug)[] Cases =
     [
-        Bug("client repeats a write without its number", "WritesHappenOnce", 17,
-            new(Client + "Calls/RetriedWrites.cs", "start(node, options.WithHeaders(metadata))", "start(node, options)")),
+        Bug("client repeats a write without its number", "WritesHappenOnce", 28,
+            new(Client + "Sessions/NumberedWrites.cs", "start(node, options.WithHeaders(metadata))", "start(node, options)")),
         Bug("resumed watch repeats its last revision", "WatchesMissNothing", 1,
             new(Client + "Calls/WatchProtocol.cs", "1 + (response", "(response")),
-        Bug("resumed watch skips a revision", "WatchesMissNothing", 1,
+        Bug("resumed watch skips a revision", "WatchesMissNothing", 4,
             new(Client + "Calls/WatchProtocol.cs", "1 + (response", "2 + (response")),
-        Bug("holder learns of its loss too late", "HoldersKeepTheirCount", 8,
+        Bug("holder learns of its loss too late", "HoldersKeepTheirCount", 10,
             new(Locks + "RenewedLease.cs", "_lost.CancelAfter(GetTimeUntil(LostAfter));", "_lost.CancelAfter(GetTimeUntil(2));")),
         Bug("waiter of a semaphore admits itself one place early", "HoldersKeepTheirCount", 2,
             new(Locks + "SharedQueue.cs", ".Keys?.Count < sharing.MaxHolders", ".Keys?.Count <= sharing.MaxHolders")),
-        Bug("try joins the queue", "FreeLocksAreTaken", 1, new(Locks + "ImmediateJoin.cs", "var race = 0", "var race = MaxRaces")),
-        Bug("connection without a leader is kept", "ClientsFindTheQuorum", 5,
+        Bug("connection without a leader is kept", "ClientsFindTheQuorum", 26,
             new(Client + "Calls/EndpointHealth.cs", "endpoint.Link.Replace(generation);", "")),
-        Bug("stuck call gets no copy", "ClientsFindTheQuorum", 1,
-            new(Client + "Calls/WatchedCalls.cs", "else if (endpoints.TryBeginCopy())", "else if (calls.Count == 0)")),
-        Bug("read fails after a proxy's 503", "ClientsFindTheQuorum", 1,
+        Bug("stuck call gets no copy", "ClientsFindTheQuorum", 3,
+            new(Client + "Sessions/SupervisedAttempt.cs", "&& session.TryBeginCopy()", "&& copies.Count < 0")),
+        Bug("read fails after a proxy's 503", "ClientsFindTheQuorum", 3,
             new(Client + "Calls/CallFailedException.cs", "|| Status?.StatusCode == StatusCode.Unavailable", "")),
-        Bug("password read only once", "ClientsFindTheQuorum", 7,
+        Bug("password read only once", "ClientsFindTheQuorum", 9,
             new(Client + "Calls/Login.cs", """_credentials = new() { Name = user, Password = now.Password ?? "" };""", "{ }")),
         Bug("renewal gives up after one slow attempt", "LocksAreKept", 2,
             new(Locks + "RenewedLease.cs", "if (!TryRenew(sentAt)) return;",
                 "if (_time.GetElapsedTime(sentAt).TotalSeconds > 1 || !TryRenew(sentAt)) return;")),
-        Bug("silent watch is trusted", "CurrentCopiesAreFresh", 1,
+        Bug("silent watch is trusted", "CurrentCopiesAreFresh", 3,
             new(Client + "Watches/WatchStream.cs", "isSilent = _pulse.IsSilent;", "")),
-        Bug("each attempt gets the whole timeout", "CallsEndInTime", 52,
-            new(Client + "Calls/EndpointGroup.cs", "request.Start, request.Deadline.Remaining", "request.Start, request.Deadline.Timeout")),
+        Bug("each attempt gets the whole timeout", "CallsEndInTime", 55,
+            new(Client + "Calls/Endpoint.cs",
+                "var call = CallAsync(start, deadline.Remaining", "var call = CallAsync(start, deadline.Timeout")),
+        Bug("lease is renewed only by the pool", "LocksAreKept", 13,
+            new(Locks + "BackupRenewal.cs", "if (_test!.HasRun)", "if (_test is not null)")),
+        Bug("loss of a lease is signalled by the pool", "LeadersNeverOverlap", 8,
+            new(Locks + "RenewedLease.cs",
+                "_lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);", "_lost = new(Timeout.InfiniteTimeSpan, time);")),
+        Bug("copy trusts its watch after a blocked pool", "CurrentCopiesAreFresh", 8,
+            new("src/ActorQuorum.Abstractions/Copies/LocalCopy.cs", "> s_maxTickGap", "> 100 * s_maxTickGap")),
+        Bug("leader service ignores the loss of its lock", "LeadersNeverOverlap", 1,
+            new(Leadership, "CreateLinkedTokenSource(held.Lost, stop)", "CreateLinkedTokenSource(stop)")),
+        Bug("host's stop waits for the quorum", "HostsStopInTime", 17,
+            new(Leadership, "WaitAsync(store.Leases.LeaveTimeout,", "WaitAsync(TimeSpan.FromMinutes(1),")),
+        Bug("short wait ends behind a candidate that is leaving", "FreeLocksAreTaken", 6,
+            new(Locks + "Candidate.cs", "CreatedAt(all.Key, CreateRevision - 1)", "CreatedAt(all.Key, CreateRevision)")),
     ];
 
     private static readonly ImmutableArray<Mutant> All = [.. Cases.Select(known => known.Bug)];

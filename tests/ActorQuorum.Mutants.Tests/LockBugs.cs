@@ -15,7 +15,7 @@ public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("validity counted from the response", new Edit(Lease, "TryRenew(sentAt)", "TryRenew(_time.GetTimestamp())"))
             with { Faults = ["Delay", "Partition", "Pause"] },
         Bug("keep-alive without an answer extends the lock",
-            new Edit(Lease, "{ pause = s_retryPause; }", "{ pause = s_retryPause; TryRenew(sentAt); }"))
+            new Edit(Lease, "{ pause = retries.Next(); }", "{ pause = retries.Next(); TryRenew(sentAt); }"))
             with { Faults = ["Partition"], Options = ["SilentCuts"] },
         Bug("lock taken when the predecessor leaves, although an earlier candidate holds it",
             new Edit(Queue, "position = null;", "return joined.Revision;")),

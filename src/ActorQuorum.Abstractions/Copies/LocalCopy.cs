@@ -19,9 +19,14 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <summary>The memory of an entry besides its key and value.</summary>
     private const int EntryBytes = 200;
 
-    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan s_maxPauseInOutage = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_maxPauseAfterRefusal = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_tickPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>A longer gap between two ticks means that the process was paused, or its thread pool blocked.</summary>
+    private static readonly TimeSpan s_maxTickGap = TimeSpan.FromSeconds(4);
+
+    /// <summary>A watch that has lasted this long is followed by a read without a pause.</summary>
+    private static readonly TimeSpan s_steadyWatch = TimeSpan.FromSeconds(1);
 
     private static readonly ImmutableSortedDictionary<Bytes, StoreEntry> s_empty = ImmutableSortedDictionary.Create<Bytes, StoreEntry>(
         Comparer<Bytes>.Create(static (left, right) => left.Span.SequenceCompareTo(right.Span)));
@@ -30,10 +35,13 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private readonly StoreRange _range;
     private readonly long _maxBytes;
     private readonly CancellationTokenSource _stop = new();
+    private readonly TimeProvider _time = Scheduler.Time;
     private readonly Task _following;
     private volatile LocalCopyState _current;
     private long _sizeBytes;
     private long _readAt;
+    private long _tickedAt;
+    private volatile Attempt? _attempt;
 
     /// <summary>Begins to read the keys in the background.</summary>
     /// <param name="store">The store of a client or of a node.</param>
@@ -52,7 +60,16 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     }
 
     /// <summary>The newest state. The changes of one transaction appear in it together.</summary>
-    public LocalCopyState Current => _current;
+    public LocalCopyState Current
+    {
+        get
+        {
+            var state = _current;
+            return state.IsCurrent && HasMissedTicks ? new(state.Sorted, state.Revision) { StaleSince = _time.GetUtcNow() } : state;
+        }
+    }
+
+    private bool HasMissedTicks => _time.GetElapsedTime(Volatile.Read(ref _tickedAt)) > s_maxTickGap;
 
     /// <summary>Waits until the keys have been read once. After an error, the copy keeps trying.</summary>
     /// <param name="patience">How long to wait through an outage. By default, the first failed read ends the wait.</param>
@@ -100,6 +117,17 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         await _following.AnyContext();
     }
 
+    /// <summary>Reads all keys again, and returns the state after that. A copy that is not current returns its state at once.</summary>
+    internal async Task<LocalCopyState> ReadAgainAsync()
+    {
+        var state = _current;
+        if (!state.IsCurrent || _attempt is not { } attempt) return state;
+        attempt.IsReplaced = true;
+        await attempt.Ended.SignalAsync().AnyContext();
+        await attempt.NextRead.Task.AnyContext();
+        return _current;
+    }
+
     private static bool IsOutage(Exception error) =>
         error is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } or CompactedException;
 
@@ -111,32 +139,49 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private async Task RunAsync()
     {
         Activity.Current = null;
-        var pause = TimeSpan.Zero;
+        var inOutage = Backoff.Patient();
+        var afterRefusal = new Backoff(TimeSpan.FromMilliseconds(100), s_maxPauseAfterRefusal);
+        using var ticks = _time.CreateTimer(_ => OnTick(), null, s_tickPeriod, s_tickPeriod);
         while (!_stop.IsCancellationRequested)
         {
-            var attempt = ReadAndWatchAsync();
-            await attempt.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-            var error = attempt.Exception?.InnerException;
-            var wasWatching = _current.IsCurrent;
+            var previous = _attempt;
+            var attempt = _attempt = new();
+            var following = ReadAndWatchAsync(attempt, previous);
+            await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            var error = following.Exception?.InnerException;
+            if (attempt.IsReplaced && error is null) continue;
+
+            var wasWatching = _current.IsCurrent && attempt.HasRead;
             var problem = wasWatching && IsInterruption(error) ? null : error;
             MarkStale(problem);
+            previous?.NextRead.TrySetResult();
 
             // A watch that fails at once must not make the copy read all keys without a pause.
-            var maxPause = problem is null || (!wasWatching && IsOutage(problem)) ? s_maxPauseInOutage : s_maxPause;
-            pause = wasWatching && Scheduler.Time.GetElapsedTime(_readAt) > maxPause
-                ? TimeSpan.Zero
-                : TimeSpan.FromTicks(Math.Clamp(2 * pause.Ticks, s_firstPause.Ticks, maxPause.Ticks));
-            await Task.Delay(pause, Scheduler.Time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            var pauses = problem is null || (!wasWatching && IsOutage(problem)) ? inOutage : afterRefusal;
+            var steadyAfter = pauses == inOutage ? s_steadyWatch : s_maxPauseAfterRefusal;
+            if (wasWatching && _time.GetElapsedTime(_readAt) > steadyAfter) pauses.Reset();
+            else await pauses.PauseAsync(_stop.Token).AnyContext();
         }
 
+        _attempt?.NextRead.TrySetResult();
         _current.Replaced.SetResult();
     }
 
-    private async Task ReadAndWatchAsync()
+    /// <summary>After a gap, the watch is interrupted. The ticks count again when the next read has succeeded.</summary>
+    private void OnTick()
+    {
+        if (!HasMissedTicks) Volatile.Write(ref _tickedAt, _time.GetTimestamp());
+        else if (_attempt is { HasRead: true } attempt) _ = attempt.Ended.SignalAsync();
+    }
+
+    private async Task ReadAndWatchAsync(Attempt attempt, Attempt? previous)
     {
         await ReadAsync().AnyContext();
-        _readAt = Scheduler.Time.GetTimestamp();
-        var watch = _store.WatchAsync(_range.Interval, _current.Revision + 1, WatchKind.Unbroken, _stop.Token);
+        _readAt = _time.GetTimestamp();
+        attempt.HasRead = true;
+        previous?.NextRead.TrySetResult();
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token);
+        var watch = _store.WatchAsync(_range.Interval, _current.Revision + 1, WatchKind.Unbroken, ended.Token);
         await foreach (var changes in watch.AnyContext())
         {
             var entries = _current.Sorted.ToBuilder();
@@ -165,6 +210,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             foreach (var entry in page.Entries) entries.Add(entry.Key, entry);
         }
 
+        Volatile.Write(ref _tickedAt, _time.GetTimestamp());
         Publish(new(entries.Values.SequenceEqual(_current.Sorted.Values) ? _current.Sorted : entries.ToImmutable(), revision));
     }
 
@@ -178,4 +224,19 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         new(_current.Sorted, _current.Revision) { StaleSince = _current.StaleSince ?? Scheduler.Time.GetUtcNow(), Problem = problem });
 
     private void Publish(LocalCopyState next) => Interlocked.Exchange(ref _current, next).Replaced.SetResult();
+
+    /// <summary>One read of all keys, and the watch that follows it.</summary>
+    private sealed class Attempt
+    {
+        /// <summary>Ends the watch. It is not disposed, because it holds only memory.</summary>
+        public CancellationTokenSource Ended { get; } = new();
+
+        /// <summary>Completes when the read of the next attempt has ended.</summary>
+        public TaskCompletionSource NextRead { get; } = new(Scheduler.ContinueLater);
+
+        public bool HasRead { get; set; }
+
+        /// <summary>Whether a caller has asked for a new read. The copy stays current meanwhile.</summary>
+        public bool IsReplaced { get; set; }
+    }
 }

@@ -7,31 +7,54 @@ internal sealed class BackupRenewal : IDisposable
 {
     /// <summary>A request needs the pool about ten times, so a pool that takes this long for one item is too slow.</summary>
     private static readonly TimeSpan s_maxPoolDelay = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
 
-    private readonly Func<bool> _tryRenew;
-    private readonly ITimer _timer;
+    private readonly Action<Action<bool>> _renew;
+    private readonly ITimer _overdue;
+    private readonly ITimer _poolTested;
+    private readonly Backoff _pauses = Backoff.Quick();
+    private volatile PoolTest? _test;
 
-    /// <param name="tryRenew">Blocks for one attempt. If it succeeds, it calls <see cref="StepInAfter"/>.</param>
-    public BackupRenewal(Func<bool> tryRenew)
+    /// <param name="urgentTime">A clock whose timers need no pool thread.</param>
+    /// <param name="renew">Makes one attempt, and reports its result. If it succeeds, it calls <see cref="StepInAfter"/>.</param>
+    public BackupRenewal(TimeProvider urgentTime, Action<Action<bool>> renew)
     {
-        _tryRenew = tryRenew;
-        _timer = UrgentTime.Instance.CreateTimer(_ => StepIn(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _renew = renew;
+        _overdue = urgentTime.CreateTimer(_ => TestPool(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _poolTested = urgentTime.CreateTimer(_ => StepIn(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    public void StepInAfter(TimeSpan delay) => _timer.Change(delay, Timeout.InfiniteTimeSpan);
+    public void StepInAfter(TimeSpan delay) => _overdue.Change(delay, Timeout.InfiniteTimeSpan);
 
-    public void Dispose() => _timer.Dispose();
-
-    private static bool IsPoolBusy()
+    public void Dispose()
     {
-        var ran = new TaskCompletionSource();
-        ThreadPool.UnsafeQueueUserWorkItem(static ran => ran.SetResult(), ran, preferLocal: false);
-        return !ran.Task.Wait(s_maxPoolDelay);
+        _overdue.Dispose();
+        _poolTested.Dispose();
+    }
+
+    private void TestPool()
+    {
+        Scheduler.Queue(_test = new());
+        _poolTested.Change(s_maxPoolDelay, Timeout.InfiniteTimeSpan);
     }
 
     private void StepIn()
     {
-        if (!IsPoolBusy() || !_tryRenew()) StepInAfter(s_retryPause);
+        if (_test!.HasRun) OnAttempted(isRenewed: false);
+        else _renew(OnAttempted);
+    }
+
+    private void OnAttempted(bool isRenewed)
+    {
+        if (isRenewed) _pauses.Reset();
+        else StepInAfter(_pauses.Next());
+    }
+
+    private sealed class PoolTest : IThreadPoolWorkItem
+    {
+        private volatile bool _hasRun;
+
+        public bool HasRun => _hasRun;
+
+        public void Execute() => _hasRun = true;
     }
 }

@@ -83,6 +83,21 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
     /// <summary>Selects the key that was created first.</summary>
     public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
 
+    /// <summary>Builds a transaction that succeeds if this candidate is the holder, and deletes its key otherwise.</summary>
+    public TxnRequest LeaveUnlessFirst(long lease)
+    {
+        var all = First(Name);
+        var noneIsOlder = CreatedAt(all.Key, CreateRevision - 1);
+        noneIsOlder.RangeEnd = all.RangeEnd;
+        noneIsOlder.Result = Compare.Types.CompareResult.Greater;
+        var hasLease = new Compare { Key = Key, Target = Compare.Types.CompareTarget.Lease, Lease = lease };
+        return new()
+        {
+            Compare = { CreatedAt(Key, CreateRevision), hasLease, noneIsOlder },
+            Failure = { new RequestOp { RequestDeleteRange = new() { Key = Key } } },
+        };
+    }
+
     /// <summary>Selects this candidate's key and the key created before it, which may not belong to a candidate.</summary>
     public RangeRequest QueryPosition()
     {

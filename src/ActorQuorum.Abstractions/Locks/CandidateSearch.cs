@@ -11,6 +11,8 @@ internal sealed class CandidateSearch(QuorumStore store)
 {
     public const int PageKeys = 1000;
 
+    private static readonly Pager s_pager = new(PageKeys, PageBytes: 1 << 20);
+
     /// <summary>Returns the range that has all candidates. A lease id starts with a minus sign or a hexadecimal digit.</summary>
     public static KeyInterval GetKeys(ByteString name) => new(Concat(name, "/-"u8).Memory, Concat(name, "/g"u8).Memory);
 
@@ -60,13 +62,15 @@ internal sealed class CandidateSearch(QuorumStore store)
             KeysOnly = true, Limit = PageKeys,
         };
         long? firstRevision = null;
-        while (true)
-        {
-            var (page, readAt) = await store.RangeAsync(request, cancellationToken).AnyContext();
-            firstRevision ??= readAt;
+        await foreach (var page in s_pager.ReadAsync(request, ReadAsync).AnyContext())
             foreach (var key in page.Kvs.Where(key => key.CreateRevision <= revision && CandidateKey.Matches(name, key))) visit(key);
-            if (!page.More) return firstRevision.Value;
-            request.Key = Concat(page.Kvs[^1].Key, [0]);
+        return firstRevision!.Value;
+
+        async Task<RangeResponse?> ReadAsync(RangeRequest next)
+        {
+            var (page, readAt) = await store.RangeAsync(next, cancellationToken).AnyContext();
+            firstRevision ??= readAt;
+            return page;
         }
     }
 

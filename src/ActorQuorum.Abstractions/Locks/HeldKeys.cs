@@ -18,7 +18,6 @@ internal sealed class HeldKeys
 
     // Most locks are released sooner, and need no watch.
     private static readonly TimeSpan s_watchDelay = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_checkTimeout = TimeSpan.FromSeconds(2);
 
     private readonly QuorumStore _store;
@@ -81,13 +80,15 @@ internal sealed class HeldKeys
     private async Task WatchAsync(ByteString key, CancellationToken stop)
     {
         Activity.Current = null;
-        for (var pause = s_watchDelay; ; pause = s_retryPause)
+        Backoff? retries = null;
+        for (var pause = s_watchDelay; ; pause = (retries ??= Backoff.Patient()).Next())
         {
             await Task.Delay(pause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (stop.IsCancellationRequested) return;
             try
             {
                 if (await WaitForLossAsync(key, stop).AnyContext()) Remove(key)?.Invoke();
+                if (stop.IsCancellationRequested) return;
             }
             catch (Exception e) when (e is QuorumException or CompactedException or OperationCanceledException)
             {

@@ -6,8 +6,6 @@ namespace ActorQuorum.Locks;
 /// <summary>Keeps a key in the store while this process lives. It stores the key again if the key is deleted or its lease lost.</summary>
 internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeSpan timeToLive, TimeProvider time)
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
-
     public Action? Stored { get; init; }
 
     public Action? Lost { get; init; }
@@ -21,6 +19,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
     public async Task KeepAsync(CancellationToken stop)
     {
         QuorumError? reported = null;
+        var pauses = Backoff.Patient();
         while (!stop.IsCancellationRequested)
         {
             try
@@ -38,7 +37,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
                 // The lease was lost, or the process began to stop, before the key was stored.
             }
 
-            await Task.Delay(s_retryPause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            await pauses.PauseAsync(stop).AnyContext();
         }
     }
 

@@ -11,8 +11,6 @@ namespace ActorQuorum.Locks;
 /// </summary>
 internal sealed class LockSession : IAsyncDisposable
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
-
     private readonly QuorumStore _store;
     private readonly QuorumLockOptions _options;
     private readonly Lock _gate = new();
@@ -101,6 +99,24 @@ internal sealed class LockSession : IAsyncDisposable
         }
     }
 
+    /// <summary>Deletes a candidate's key without throwing, unless no other key is older. Returns false if the key stays.</summary>
+    public async Task<bool> LeaveUnlessFirstAsync(Candidate candidate)
+    {
+        if (!Lease.IsValid) return true;
+        try
+        {
+            var (response, _) = await _store.CommitAsync(candidate.LeaveUnlessFirst(Lease.Id), CancellationToken.None).AnyContext();
+            if (response.Succeeded) return false;
+            Remove(candidate.Key);
+        }
+        catch (QuorumException)
+        {
+            Abandon(candidate.Key);
+        }
+
+        return true;
+    }
+
     public async ValueTask DisposeAsync()
     {
         lock (_gate) _isClosed = true;
@@ -127,6 +143,7 @@ internal sealed class LockSession : IAsyncDisposable
     private async Task CleanUpAsync()
     {
         Activity.Current = null;
+        var retries = Backoff.Patient();
         while (Lease.IsValid && !_stop.IsCancellationRequested)
         {
             if (TryClose())
@@ -143,7 +160,7 @@ internal sealed class LockSession : IAsyncDisposable
             }
             catch (Exception e) when (e is QuorumException or OperationCanceledException)
             {
-                pause = s_retryPause;
+                pause = retries.Next();
             }
 
             await Task.Delay(pause, _options.Time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);

@@ -19,7 +19,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 
     private const int MaxAttempts = 3;
 
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(500);
+    /// <summary>An attempt that has failed within this time is repeated even if the caller does not want to wait.</summary>
+    private static readonly TimeSpan s_quickAttempt = TimeSpan.FromSeconds(5);
 
     private readonly QuorumStore _store;
     private readonly QuorumLockOptions _options;
@@ -175,10 +176,16 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             {
                 return await AttemptAsync(name, bytes, sharing, wait, start, cancellationToken).AnyContext();
             }
-            catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts)
+            catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts && HasTime())
             {
                 // The leader has changed. Retrying is safe, because the failed attempt's key has been or will be deleted.
             }
+        }
+
+        bool HasTime()
+        {
+            var elapsed = _options.Time.GetElapsedTime(start);
+            return wait == Timeout.InfiniteTimeSpan || elapsed < wait || elapsed < s_quickAttempt;
         }
     }
 
@@ -204,10 +211,44 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
                 ? await WaitAsync(session, joined, sharing, remaining, cancellationToken).AnyContext()
                 : WaitResult.TimedOut;
-            if (result == WaitResult.Acquired && session.Lease.IsValid) return new(session, name, key, joined.Candidate.CreateRevision);
-            await session.DiscardAsync(key, isCreated: true).WaitAsync(cancellationToken).AnyContext();
-            if (result == WaitResult.TimedOut) return null;
+            if (result == WaitResult.TimedOut && await LeaveUnlessFirstAsync(session, joined.Candidate, cancellationToken).AnyContext())
+                return null;
+            if (result != WaitResult.Lost && session.Lease.IsValid) return new(session, name, key, joined.Candidate.CreateRevision);
+            await WaitBrieflyAsync(session.DiscardAsync(key, isCreated: true), cancellationToken).AnyContext();
         }
+    }
+
+    /// <summary>
+    /// Returns false if the candidate has become the holder instead. With many short waits, each would otherwise end behind a candidate
+    /// that is leaving, and nobody would get the lock.
+    /// </summary>
+    private async Task<bool> LeaveUnlessFirstAsync(LockSession session, Candidate candidate, CancellationToken cancellationToken)
+    {
+        var leaving = session.LeaveUnlessFirstAsync(candidate);
+        var isHolder = false;
+        try
+        {
+            await WaitBrieflyAsync(leaving, cancellationToken).AnyContext();
+            isHolder = leaving is { IsCompletedSuccessfully: true, Result: false };
+            return !isHolder;
+        }
+        finally
+        {
+            if (!isHolder) _ = DiscardIfKeptAsync();
+        }
+
+        async Task DiscardIfKeptAsync()
+        {
+            if (!await leaving.AnyContext()) await session.DiscardAsync(candidate.Key, isCreated: true).AnyContext();
+        }
+    }
+
+    /// <summary>A caller does not wait through an outage for the removal of its key, which continues in the background.</summary>
+    private async Task WaitBrieflyAsync(Task leaving, CancellationToken cancellationToken)
+    {
+        await leaving.WaitAsync(_store.Leases.LeaveTimeout, _options.Time, cancellationToken)
+            .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
     }
 
     /// <summary>Adds a candidate. Returns null if its lease no longer exists, or if it cannot wait and there is no place.</summary>
@@ -232,7 +273,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         }
         catch (QuorumException)
         {
-            await session.DiscardAsync(key, isCreated: false).WaitAsync(cancellationToken).AnyContext();
+            await WaitBrieflyAsync(session.DiscardAsync(key, isCreated: false), cancellationToken).AnyContext();
             throw;
         }
         catch
@@ -266,6 +307,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         await using var cancelRegistration =
             cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
         await using var lostRegistration = session.Lease.CancelWhenLost(stop);
+        Backoff? retries = null;
         while (true)
         {
             try
@@ -279,12 +321,12 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
             {
                 return session.Lease.IsValid ? WaitResult.TimedOut : WaitResult.Lost;
             }
-            catch (QuorumException e)
-                when (e.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut or QuorumError.Overloaded)
+            catch (QuorumException e) when (e.IsTemporary)
             {
                 // The candidate keeps its position as long as the lease is alive, so retry.
                 joined = joined with { Position = null };
-                await Task.Delay(s_retryPause, _options.Time, stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay((retries ??= Backoff.Patient()).Next(), _options.Time, stop.Token)
+                    .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch
             {

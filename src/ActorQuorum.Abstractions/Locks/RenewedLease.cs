@@ -20,7 +20,6 @@ internal sealed class RenewedLease : IAsyncDisposable
     // Other processes observe renewals to find out whether a lock holder is alive, so renew frequently even if the TTL is long.
     private static readonly TimeSpan s_maxRenewInterval = TimeSpan.FromSeconds(2);
 
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_revokeTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_maxSignalWait = TimeSpan.FromMilliseconds(500);
 
@@ -42,12 +41,13 @@ internal sealed class RenewedLease : IAsyncDisposable
     private RenewedLease(QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time)
     {
         (_leases, Id, _timeToLive, _sentAt, _time) = (leases, id, timeToLive, sentAt, time);
-        _deadlineTime = IsInRealTime ? UrgentTime.Instance : time;
+        var urgentTime = Scheduler.GetUrgent(time);
+        _deadlineTime = urgentTime ?? time;
         _atRisk = new(Timeout.InfiniteTimeSpan, _deadlineTime);
         _lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);
-        if (IsInRealTime)
+        if (urgentTime is not null)
         {
-            _backup = new(RenewWithoutPool);
+            _backup = new(urgentTime, RenewWithoutPool);
             _lost.Token.UnsafeRegister(static backup => ((BackupRenewal)backup!).Dispose(), _backup);
         }
 
@@ -202,16 +202,17 @@ internal sealed class RenewedLease : IAsyncDisposable
         else _ = source.SignalAsync();
     }
 
-    private bool RenewWithoutPool()
+    private void RenewWithoutPool(Action<bool> done)
     {
         var begunAt = _time.GetTimestamp();
-        return IsValid && _leases.TryKeepAliveWithoutPool(Id, RenewInterval) && TryRenew(begunAt);
+        if (IsValid) _leases.KeepAliveWithoutPool(Id, RenewInterval, isRenewed => done(isRenewed && TryRenew(begunAt)));
     }
 
     private async Task RenewAsync()
     {
         Activity.Current = null;
         var pause = RenewInterval;
+        var retries = Backoff.Quick();
         while (true)
         {
             await Task.Delay(pause, _time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -229,15 +230,17 @@ internal sealed class RenewedLease : IAsyncDisposable
 
                 if (!TryRenew(sentAt)) return;
                 pause = RenewInterval;
+                retries.Reset();
                 Renewed?.Invoke();
             }
             catch (QuorumException e)
             {
-                (pause, Reason) = (s_retryPause, e.Message);
+                pause = retries.Next();
+                Reason = e.Message;
             }
             catch (OperationCanceledException)
             {
-                pause = s_retryPause;
+                pause = retries.Next();
             }
         }
     }

@@ -22,6 +22,9 @@ internal static class Scheduler
 
     private static SchedulingContext? Context => SchedulingContext.Ambient ?? SynchronizationContext.Current as SchedulingContext;
 
+    /// <summary>Returns the same clock with timers that need no pool thread. Returns null for a test's own clock.</summary>
+    public static TimeProvider? GetUrgent(TimeProvider time) => time == TimeProvider.System ? UrgentTime.Instance : Context?.UrgentTime;
+
     public static ulong NewId() => Context?.NewId() ?? BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>Wraps <see cref="Task.Run(Func{Task})"/>.</summary>

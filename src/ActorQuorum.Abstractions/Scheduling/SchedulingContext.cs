@@ -15,6 +15,9 @@ internal abstract class SchedulingContext : SynchronizationContext
 
     public abstract TimeProvider Time { get; }
 
+    /// <summary>The same clock with timers that fire while the thread pool is blocked, or null if the pool is never blocked.</summary>
+    public virtual TimeProvider? UrgentTime => null;
+
     public abstract ulong NewId();
 
     /// <summary>Cancels a source. Tasks that wait for its token continue later.</summary>

@@ -21,6 +21,13 @@ internal interface IWatchSource
     IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken);
 }
 
+/// <summary>A node whose actors can renew a lease while the thread pool is blocked.</summary>
+internal interface ILeaseKeeper
+{
+    /// <inheritdoc cref="IStoreGateway.KeepAliveWithoutPool"/>
+    void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done);
+}
+
 /// <summary>Sends key-value and lease requests, either to a node in this process or over the network to a cluster.</summary>
 internal interface IStoreGateway : IWatchSource
 {
@@ -36,8 +43,8 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>How long a process that stops should wait for the removal of its keys. They expire with their lease anyway.</summary>
     TimeSpan LeaveTimeout => TimeSpan.FromSeconds(2);
 
-    /// <summary>Makes one attempt to renew a lease on the calling thread. Returns false if it fails, or the gateway cannot.</summary>
-    bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => false;
+    /// <summary>Makes one attempt to renew a lease, and may block the calling thread. <paramref name="done"/> learns its result.</summary>
+    void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) => done(false);
 
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
@@ -57,6 +64,13 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     public long Term => node.Status.Term;
 
     public ulong ClusterId => node.Status.ClusterId;
+
+    /// <summary>A program's wrapper of a node must see all requests, so it gets no such help.</summary>
+    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
+    {
+        if (node is ILeaseKeeper keeper) keeper.KeepAliveWithoutPool(id, timeout, done);
+        else done(false);
+    }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         node.ProposeAsync(command, cancellationToken);

@@ -104,8 +104,8 @@ public sealed class QuorumLeases
         return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(answer).Payload.Span).Leases.Select(lease => lease.ID)];
     }
 
-    /// <inheritdoc cref="IStoreGateway.TryKeepAliveWithoutPool"/>
-    internal bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => _gateway.TryKeepAliveWithoutPool(id, timeout);
+    /// <inheritdoc cref="IStoreGateway.KeepAliveWithoutPool"/>
+    internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) => _gateway.KeepAliveWithoutPool(id, timeout, done);
 
     /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
     /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>

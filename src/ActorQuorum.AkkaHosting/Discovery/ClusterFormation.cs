@@ -101,7 +101,7 @@ internal sealed class ClusterFormation : IExtension
     private async Task<bool> TryJoinAsync(JoinAttempt attempt, bool isFounder)
     {
         var time = QuorumSetup.GetLockOptions(System).Time;
-        var lease = _lease = new(System, await RenewedLease.GrantAsync(_store.Leases, _timeToLive, time).ConfigureAwait(false));
+        var lease = _lease = new(System, _store, await RenewedLease.GrantAsync(_store.Leases, _timeToLive, time).ConfigureAwait(false));
         if (!isFounder) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
         else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Locks;
+using ActorQuorum.Stores;
 using Akka.Actor;
 using Akka.Event;
 
@@ -8,7 +9,7 @@ namespace ActorQuorum.AkkaHosting.Discovery;
 /// The lease of a process's key in <see cref="MemberKeys"/>. Once the key has expired, another process may found a new cluster. So this
 /// class aborts the actor system shortly before that can happen.
 /// </summary>
-internal sealed class MemberLease(ExtendedActorSystem system, RenewedLease lease) : IAsyncDisposable
+internal sealed class MemberLease(ExtendedActorSystem system, QuorumStore store, RenewedLease lease) : IAsyncDisposable
 {
     private CancellationTokenRegistration _abort;
 
@@ -25,6 +26,9 @@ internal sealed class MemberLease(ExtendedActorSystem system, RenewedLease lease
 
     /// <summary>Call this before the process asks to join a cluster.</summary>
     public void AbortSystemWhenLost() => _abort = lease.Lost.UnsafeRegister(_ => Abort(), null);
+
+    /// <summary>Calls <paramref name="onLost"/> if someone deletes the key.</summary>
+    public void Hold(Bytes key, Action onLost) => new HeldKeys(store, lease).Add(key.ToByteString(), onLost);
 
     /// <summary>Deletes the key. The process must not be a member, and must not be able to become one.</summary>
     public async ValueTask DisposeAsync()

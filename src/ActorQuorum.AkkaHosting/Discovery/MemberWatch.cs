@@ -39,10 +39,14 @@ internal sealed class MemberWatch(Cluster cluster, MemberKeys keys, MemberLease 
 
     private async Task<string?> FindProblemAsync(CancellationToken cancellationToken)
     {
-        var key = keys.GetKey(lease.Id);
-        var check = _isOffered ? keys.ExistsAsync(key, cancellationToken) : keys.TryMarkJoinedAsync(lease.Id, cancellationToken);
-        if (!await check.ConfigureAwait(false)) return $"its key {key} was deleted from the quorum";
-        _isOffered = true;
+        if (!_isOffered)
+        {
+            var key = keys.GetKey(lease.Id);
+            var deleted = $"its key {key} was deleted from the quorum";
+            if (!await keys.TryMarkJoinedAsync(lease.Id, cancellationToken).ConfigureAwait(false)) return deleted;
+            _isOffered = true;
+            lease.Hold(key, onLost: () => Down(deleted));
+        }
 
         // If the contact ended before it told the other members about this one, they would ignore this member forever.
         return contact is not null && IsJoining() && !await keys.ExistsAsync(contact.Key, cancellationToken).ConfigureAwait(false)

@@ -16,7 +16,7 @@ namespace ActorQuorum.AkkaHosting.Leases;
 /// <param name="log">Logs why the quorum refuses the request, or null.</param>
 internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan timeout, ILoggingAdapter? log = null)
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
+    private readonly Backoff _retries = Backoff.Quick();
 
     // Retry refused requests less often, because they keep failing until the cause is fixed.
     private static readonly TimeSpan s_refusedPause = TimeSpan.FromSeconds(1);
@@ -78,7 +78,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (QuorumException)
             {
-                await Task.Delay(s_retryPause, _time, cancellationToken).AnyContext();
+                await Task.Delay(_retries.Next(), _time, cancellationToken).AnyContext();
             }
         }
     }
@@ -130,7 +130,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (QuorumException) when (!deadline.IsCancellationRequested)
             {
-                await Task.Delay(s_retryPause, _time, CancellationToken.None).AnyContext();
+                await Task.Delay(_retries.Next(), _time, CancellationToken.None).AnyContext();
             }
             catch (Exception error)
                 when (error is QuorumException or OperationCanceledException && !cancellationToken.IsCancellationRequested)

@@ -1,5 +1,6 @@
 using ActorQuorum.AkkaHosting.Membership;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using Akka.Cluster;
 using Akka.Coordination;
 
@@ -15,7 +16,7 @@ namespace ActorQuorum.AkkaHosting.Leases;
 internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan timeout)
 {
     private const int MaxAttempts = 3;
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(50);
+    private readonly Backoff _retries = Backoff.Quick();
 
     // A downed member spreads the news for up to five seconds before it shuts down.
     private static readonly TimeSpan s_shutdownTimeout = TimeSpan.FromSeconds(10);
@@ -97,7 +98,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
             }
             catch (QuorumException) when (!deadline.IsCancellationRequested)
             {
-                await Task.Delay(s_retryPause, CancellationToken.None).ConfigureAwait(false);
+                await Task.Delay(_retries.Next(), CancellationToken.None).ConfigureAwait(false);
             }
             catch (Exception error) when (error is QuorumException or OperationCanceledException)
             {

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 using Microsoft.Extensions.Hosting;
@@ -12,8 +11,6 @@ internal sealed class KeyRingFollower(
 {
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(20);
 
-    private HashSet<(Guid Id, bool IsRevoked)>? _known;
-
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         if (keys is not FollowingKeyManager manager) return;
@@ -24,7 +21,6 @@ internal sealed class KeyRingFollower(
             known = state.Entries;
             try
             {
-                if (HasOnlyAddedUnreadableKeys()) continue;
                 manager.ExpireCache();
 
                 // A use of an expired ring takes an earlier result, or only begins to read the new one. That must not be a user's request.
@@ -37,30 +33,6 @@ internal sealed class KeyRingFollower(
                 manager.ExpireCache();
                 log.LogWarning(error, "Cannot read the changed key ring");
             }
-        }
-    }
-
-    /// <summary>Data protection would answer such a key with a new one of its own, and so would the other replica, without end.</summary>
-    internal bool HasOnlyAddedUnreadableKeys()
-    {
-        var all = keys.GetAllKeys();
-        var before = _known;
-        _known = [.. all.Select(key => (key.KeyId, key.IsRevoked))];
-        if (before is null || !before.IsSubsetOf(_known)) return false;
-        var added = all.Where(key => !before.Contains((key.KeyId, key.IsRevoked))).ToList();
-        return added.Count > 0 && !added.Exists(CanRead);
-    }
-
-    private bool CanRead(IKey key)
-    {
-        try
-        {
-            return key.Descriptor is not null;
-        }
-        catch (CryptographicException)
-        {
-            log.LogWarning("Cannot decrypt the key {KeyId} of another replica. Give all replicas the same certificates", key.KeyId);
-            return false;
         }
     }
 }

@@ -3,8 +3,7 @@ using ActorQuorum.GenericHost;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Logging;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -25,9 +24,10 @@ public static class QuorumDataProtectionBuilderExtensions
         if (prefix is not null) ArgumentException.ThrowIfNullOrEmpty(prefix);
         var services = builder.Services;
         HostedQuorum.AddTo(services);
-        services.AddOptions<DataProtectionOptions>().PostConfigure<IServiceProvider>(NameApplication);
+        ApplicationName.AddTo(services);
         services.AddSingleton(provider => new QuorumXmlRepository(
-            provider.GetRequiredService<HostedQuorum>().GetStore(nameof(PersistKeysToQuorum)), prefix ?? GetDefaultPrefix(provider)));
+            provider.GetRequiredService<HostedQuorum>().GetStore(nameof(PersistKeysToQuorum)),
+            prefix ?? $"data-protection/{Uri.EscapeDataString(ApplicationName.OfRing(provider))}/"));
         services.AddOptions<KeyManagementOptions>().Configure<QuorumXmlRepository>((options, keys) => options.XmlRepository = keys);
 
         // A program's own manager stays, and keeps its own cache.
@@ -35,23 +35,11 @@ public static class QuorumDataProtectionBuilderExtensions
         {
             services.TryAddSingleton<XmlKeyManager>();
             services.Replace(ServiceDescriptor.Singleton<IKeyManager>(
-                provider => new FollowingKeyManager(provider.GetRequiredService<XmlKeyManager>())));
+                provider => new FollowingKeyManager(
+                    provider.GetRequiredService<XmlKeyManager>(), provider.GetRequiredService<ILogger<FollowingKeyManager>>())));
         }
 
         services.AddHostedService<KeyRingFollower>();
         return builder;
-    }
-
-    /// <summary>The default name is the program's folder, which can differ between replicas.</summary>
-    private static void NameApplication(DataProtectionOptions options, IServiceProvider services)
-    {
-        var isDefault = options.ApplicationDiscriminator == services.GetApplicationUniqueIdentifier();
-        if (isDefault && services.GetService<IHostEnvironment>() is { } host) options.ApplicationDiscriminator = host.ApplicationName;
-    }
-
-    private static string GetDefaultPrefix(IServiceProvider services)
-    {
-        var name = services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator;
-        return $"data-protection/{Uri.EscapeDataString(name ?? "")}/";
     }
 }

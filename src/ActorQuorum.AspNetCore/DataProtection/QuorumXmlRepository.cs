@@ -12,6 +12,14 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
 {
     private const int NameBytes = 16;
 
+    /// <summary>Precedes the hash, and so shows where the prefix ends. Keys of earlier releases lack it.</summary>
+    private const char NameMark = '~';
+
+    /// <summary>How long a call waits while the client is cut off. It outlasts an election.</summary>
+    private static readonly TimeSpan s_maxOutageWait = TimeSpan.FromSeconds(2);
+
+    private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
+
     public LocalCopy Copy { get; } = new(store, StoreRange.StartingWith(prefix));
 
     /// <summary>Reads the store, because data protection must see the key that it has just added. In an outage, it uses the copy.</summary>
@@ -27,14 +35,14 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
             entries = Copy.Current.Entries.Values;
         }
 
-        return [.. entries.Select(Parse)];
+        return [.. entries.Where(entry => !IsOfLongerPrefix(entry.Key.Span)).Select(Parse)];
     }
 
     public void StoreElement(XElement element, string friendlyName)
     {
         ArgumentNullException.ThrowIfNull(element);
         Bytes text = element.ToString(SaveOptions.DisableFormatting);
-        Wait(() => store.PutAsync(prefix + Convert.ToHexStringLower(SHA256.HashData(text.Span), 0, NameBytes), text));
+        Wait(() => store.PutAsync(prefix + NameMark + Convert.ToHexStringLower(SHA256.HashData(text.Span), 0, NameBytes), text));
     }
 
     public void Dispose() => Copy.Dispose();
@@ -48,7 +56,19 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
             throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
 
         // The thread pool avoids a deadlock on the caller's synchronization context.
-        return Task.Run(work).GetAwaiter().GetResult();
+        var working = Task.Run(work);
+        if (Task.WaitAny([working], s_maxOutageWait) < 0 && store.Leases.Outage is { } cutOff) throw cutOff;
+        return working.GetAwaiter().GetResult();
+    }
+
+    /// <summary>
+    /// Whether a key belongs to a ring such as <c>keys/shop-test</c>, if this is <c>keys/shop</c>. A key without the mark stays in both,
+    /// because an earlier release may have used it for either.
+    /// </summary>
+    private bool IsOfLongerPrefix(ReadOnlySpan<byte> key)
+    {
+        var markAt = key.Length - (2 * NameBytes) - 1;
+        return markAt > _prefixBytes && key[markAt] == NameMark;
     }
 
     /// <summary>A damaged element is not skipped, because it could revoke a key.</summary>

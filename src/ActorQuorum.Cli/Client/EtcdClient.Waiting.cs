@@ -1,7 +1,10 @@
-using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Watches;
 using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 using Grpc.Core;
 
 namespace ActorQuorum.Cli.Client;
@@ -9,6 +12,9 @@ namespace ActorQuorum.Cli.Client;
 /// <content>Long-running calls, which fail over to another node.</content>
 internal sealed partial class EtcdClient
 {
+    /// <summary>An attempt with less time would fail by its deadline, and hide the cause.</summary>
+    private static readonly TimeSpan s_minAttempt = TimeSpan.FromMilliseconds(200);
+
     private volatile bool _hasReachedNode;
 
     /// <summary>Whether calls to a single endpoint are repeated while no endpoint listens. Otherwise they report that at once.</summary>
@@ -19,48 +25,46 @@ internal sealed partial class EtcdClient
 
     /// <summary>Makes a call that the server answers later, for example when a lock is free. The call must be safe to retry.</summary>
     public Task<T> WaitAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CancellationToken cancellationToken) =>
-        CallWithFailoverAsync(endpoint => endpoint.CallAsync(start, cancellationToken), static () => false, cancellationToken);
+        StreamAsync(attempt => attempt.Endpoint.CallAsync(start, cancellationToken), Timeout.InfiniteTimeSpan, cancellationToken);
 
     /// <summary>Handles each message of a stream. If a node fails, the stream restarts on another node.</summary>
     /// <exception cref="CommandFailedException">The stream could not be restarted within this client's timeout.</exception>
     public Task FollowAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Action<T> handle, CancellationToken cancellationToken)
     {
-        var failingSince = Time.GetTimestamp();
-        return CallWithFailoverAsync(
-            async endpoint =>
+        return StreamAsync(AttemptAsync, timeout, cancellationToken);
+
+        async Task<bool> AttemptAsync(StreamAttempt attempt)
+        {
+            var startedAt = Time.GetTimestamp();
+            try
             {
-                var (startedAt, hasMessage) = (Time.GetTimestamp(), false);
-                try
+                await attempt.Endpoint.StreamAsync(start, message =>
                 {
-                    await endpoint.StreamAsync(start, message =>
-                    {
-                        handle(message);
-                        hasMessage = true;
-                        return ValueTask.CompletedTask;
-                    }, cancellationToken);
-                    return true;
-                }
-                catch (CallFailedException e)
-                {
-                    // Restart the timeout if the stream was working: it delivered a message, or it stayed open for a long time. A
-                    // rejected call does not count as open, because a node without a leader may wait before it rejects the call.
-                    var wasOpen = e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken);
-                    if (hasMessage || (wasOpen && Time.GetElapsedTime(startedAt) > timeout)) failingSince = Time.GetTimestamp();
-                    throw;
-                }
-            },
-            () => Time.GetElapsedTime(failingSince) > timeout,
-            cancellationToken);
+                    handle(message);
+                    attempt.OnProgress();
+                    return ValueTask.CompletedTask;
+                }, cancellationToken);
+                return true;
+            }
+            catch (CallFailedException e) when (e.MayHaveEffect && Time.GetElapsedTime(startedAt) > timeout)
+            {
+                // The stream was quiet, but open. A rejected call does not count, because a node without a leader can hold it first.
+                attempt.OnProgress();
+                throw;
+            }
+        }
     }
 
-    /// <summary>Watches keys. If a node fails, the watch resumes on another node.</summary>
+    /// <summary>Watches keys from the request's revision. If a node fails, the watch resumes on another node.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
-        new ResumedWatch(_group, timeout).ReadAsync(request, cancellationToken);
+        new SharedWatches(_session, new()) { Patience = timeout }.ReadResponsesAsync(
+            new(request.Key.Memory, request.RangeEnd.Memory), request.StartRevision, WatchKind.Ordinary,
+            request.PrevKv ? WatchDetails.PreviousValues : WatchDetails.None, cancellationToken);
 
     private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
     {
-        var rounds = new RetryRounds(Stopwatch.GetTimestamp(), Remaining);
+        var pauses = Backoff.Quick();
         while (true)
         {
             try
@@ -73,42 +77,13 @@ internal sealed partial class EtcdClient
             {
                 if (e.Failure != CallFailure.NotSent || e.IsTlsError) _hasReachedNode = true;
                 if (_hasReachedNode || !WaitsForListener) throw;
-                if (!await rounds.WaitAsync(CallFailedException.Combine([e]), CancellationToken.None)) throw;
+                var pause = pauses.Next();
+                if (Remaining < pause + s_minAttempt) throw;
+                await Task.Delay(pause);
             }
         }
     }
 
-    private async Task<T> CallWithFailoverAsync<T>(
-        Func<Endpoint, Task<T>> call, Func<bool> hasTimedOut, CancellationToken cancellationToken)
-    {
-        var route = new StreamRoute(_group);
-        List<CallFailedException> failures = [];
-        while (true)
-        {
-            try
-            {
-                route.Begin();
-                await _group.EnsureResponsiveAsync(
-                    route.Endpoint, timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : timeout, cancellationToken);
-                return await call(route.Endpoint);
-            }
-            catch (CallFailedException e) when (e.Failure is not (CallFailure.Refused or CallFailure.WrongEndpoint))
-            {
-                failures.Add(e);
-            }
-            catch (CallFailedException e)
-            {
-                throw ToCommandFailure(e);
-            }
-
-            route.OnFailed();
-            if (route.IsLastOfRound)
-            {
-                if (hasTimedOut()) throw ToCommandFailure(CallFailedException.Combine(failures));
-                failures.Clear();
-            }
-
-            await route.MoveOnAsync(cancellationToken);
-        }
-    }
+    private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> serve, TimeSpan patience, CancellationToken cancellationToken) =>
+        TranslateAsync(_session.StreamAsync(serve, new(Repetition.Stream, new(Time.GetTimestamp(), patience)), Time, cancellationToken));
 }

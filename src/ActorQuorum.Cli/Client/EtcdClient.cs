@@ -2,6 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Server.Debug.Wire;
@@ -25,13 +26,14 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
 
     public static readonly string NoUserAdvice = $"The cluster requires authentication: pass --user, or set {Login.Variable}.";
 
-    private readonly EndpointGroup _group = new(
-        [.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], login is not null);
+    private readonly Session _session = new([.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))]);
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
 
-    public IReadOnlyList<Endpoint> Endpoints => _group.Endpoints;
+    public Session Session => _session;
 
-    private RetriedWrites Writes => field ??= new(_group);
+    public IReadOnlyList<Endpoint> Endpoints => _session.Endpoints;
+
+    private NumberedWrites Writes => field ??= new(_session);
 
     private TimeSpan Remaining => timeout - _elapsed.Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
@@ -109,17 +111,18 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     /// <summary>Opens another cluster with the same credentials.</summary>
     public EtcdClient ForOtherCluster(IReadOnlyList<string> endpoints) => new(endpoints, timeout, login?.Copy(), tls);
 
-    public void Dispose() => _group.Dispose();
+    public void Dispose() => _session.Dispose();
 
     /// <summary>Tries the endpoints in order until one responds. A write is retried in a write session.</summary>
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
-        TranslateAsync(
-            isWrite ? Writes.CallAsync(start, key: default, Deadline.After(Remaining)) : _group.CallAsync(start, isWrite, Remaining));
+        TranslateAsync(isWrite
+            ? Writes.CallAsync(start, NumberedWrites.GetRules(Deadline.After(Remaining), Supervision.Moves))
+            : _session.CallAsync(start, CallRules.Read(Remaining, Supervision.Moves)));
 
     /// <summary>Sessions do not cover membership changes, so one is retried only if it is known to have had no effect.</summary>
     private Task<T> ChangeMembersAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start) =>
-        TranslateAsync(_group.CallAsync(start, isWrite: true, Remaining));
+        TranslateAsync(_session.CallAsync(start, CallRules.WriteOnce(Deadline.After(Remaining))));
 
     private static async Task<T> TranslateAsync<T>(Task<T> call)
     {
@@ -134,10 +137,10 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     }
 
     /// <summary>Returns the lease API. Its timeout applies to each call separately, so it can be used indefinitely.</summary>
-    public QuorumLeases Leases() => new(new ClientGateway(_group, timeout));
+    public QuorumLeases Leases() => new(new ClientGateway(_session, timeout));
 
     /// <summary>Returns the store API. Its timeout also applies to each call separately.</summary>
-    public QuorumStore Store() => new(new ClientGateway(_group, timeout));
+    public QuorumStore Store() => new(new ClientGateway(_session, timeout));
 
     public static CommandFailedException ToCommandFailure(CallFailedException e) => e.Failure switch
     {

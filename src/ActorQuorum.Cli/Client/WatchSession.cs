@@ -1,5 +1,4 @@
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Stores;
 
@@ -30,11 +29,9 @@ internal sealed class WatchSession(Func<EtcdClient> connect, TimeSpan timeout) :
             await foreach (var response in _etcd.WatchAsync(request, timeout, cancellationToken)) print(response);
             return ExitCode.Ok;
         }
-        catch (CallFailedException e)
+        catch (QuorumException e)
         {
-            throw e.Failure == CallFailure.NoQuorum
-                ? new(ExitCode.NoQuorum, e.Message, e)
-                : new CommandFailedException(ExitCode.Failed, $"{e.Address}: {e.Message}", e);
+            throw new CommandFailedException(e.Error == QuorumError.NoLeader ? ExitCode.NoQuorum : ExitCode.Failed, e.Message, e);
         }
         catch (CompactedException e)
         {

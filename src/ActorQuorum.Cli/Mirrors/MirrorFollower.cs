@@ -95,11 +95,11 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         {
             return $"The source has compacted the changes after revision {state.Revision}.";
         }
-        catch (CallFailedException failure) when (failure.Failure != CallFailure.NoQuorum)
+        catch (QuorumException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Refused } refusal)
         {
-            throw source.Explain(failure);
+            throw source.Explain(refusal);
         }
-        catch (CallFailedException)
+        catch (QuorumException)
         {
             // The next call waits for the source, and reports it if it does not return.
         }

@@ -2,7 +2,10 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Watches;
 using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -14,18 +17,17 @@ namespace ActorQuorum.Cli.Mirrors;
 /// <param name="pages">The same addresses, which refuse an answer above <see cref="MaxPageBytes"/> before they receive it.</param>
 /// <param name="timeout">How long a call is repeated.</param>
 /// <param name="stop">Ends all calls.</param>
-internal sealed class MirrorSide(string option, EndpointGroup endpoints, EndpointGroup pages, TimeSpan timeout, CancellationToken stop)
+internal sealed class MirrorSide(string option, Session endpoints, Session pages, TimeSpan timeout, CancellationToken stop)
     : IDisposable
 {
     public const int MaxPageBytes = 16 << 20;
 
-    /// <summary>etcd's API limits only the number of keys, and the server builds even a page that is refused.</summary>
-    private const int MaxPageKeys = 1024;
-
-    private const int PageBytes = 2 << 20;
     private const int MaxBatchKeys = 128;
     private const int MaxBatchBytes = 512 << 10;
     private const int ShownKeyLength = 200;
+
+    /// <summary>The server builds even a page that is refused, so the pages grow slowly.</summary>
+    private static readonly Pager s_pager = new(MaxKeys: 1024, PageBytes: 2 << 20, MaxGrowth: 2);
 
     private static readonly ByteString s_zero = ByteString.CopyFrom(0);
 
@@ -68,22 +70,17 @@ internal sealed class MirrorSide(string option, EndpointGroup endpoints, Endpoin
     public async IAsyncEnumerable<IReadOnlyCollection<KeyValue>> ReadPagesAsync(long revision, bool keysOnly = false)
     {
         var request = new RangeRequest { Key = s_zero, RangeEnd = s_zero, Revision = revision, Limit = 8, KeysOnly = keysOnly };
-        while (true)
+        await foreach (var page in s_pager.ReadAsync(request, TryReadPageAsync))
         {
-            var page = await ReadPageAsync(request);
             CheckPage?.Invoke(page.Header);
             yield return page.Kvs;
-            if (!page.More) yield break;
-            request.Key = ByteString.CopyFrom([.. page.Kvs[^1].Key.Span, 0]);
-            var largestBytes = page.Kvs.Max(pair => pair.CalculateSize());
-            request.Limit = Math.Clamp(PageBytes / largestBytes, 1, Math.Min(MaxPageKeys, 2 * request.Limit));
         }
     }
 
     /// <summary>The watch ends when its connection breaks. Fragments keep the answers small.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(long from, CancellationToken cancellationToken) =>
-        new ResumedWatch(endpoints, timeout: TimeSpan.MinValue)
-            .ReadAsync(new() { Key = s_zero, RangeEnd = s_zero, StartRevision = from, Fragment = true }, cancellationToken);
+        new SharedWatches(endpoints, new())
+            .ReadResponsesAsync(new(s_zero.Memory, s_zero.Memory), from, WatchKind.Unbroken, WatchDetails.Fragments, cancellationToken);
 
     public async Task TakeOverAsync()
     {
@@ -173,30 +170,26 @@ internal sealed class MirrorSide(string option, EndpointGroup endpoints, Endpoin
     }
 
     /// <summary>Large values can follow small ones. Servers refuse such a page in many ways, or take too long for it.</summary>
-    private async Task<RangeResponse> ReadPageAsync(RangeRequest request)
+    private async Task<RangeResponse?> TryReadPageAsync(RangeRequest request)
     {
-        while (request.Limit > 1)
+        if (request.Limit == 1) return await RangeAsync(request);
+        try
         {
-            try
-            {
-                return await CallAsync((node, options) => node.KV.RangeAsync(request, options), pages);
-            }
-            catch (CommandFailedException)
-            {
-                // This fails too if the cluster is down.
-                await ReadHeaderAsync();
-                request.Limit = Math.Max(1, Math.Min(request.Limit / 2, 8));
-            }
+            return await CallAsync((node, options) => node.KV.RangeAsync(request, options), pages);
         }
-
-        return await RangeAsync(request);
+        catch (CommandFailedException)
+        {
+            // This fails too if the cluster is down.
+            await ReadHeaderAsync();
+            return null;
+        }
     }
 
-    private async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, EndpointGroup? group = null)
+    private async Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Session? group = null)
     {
         try
         {
-            return await (group ?? endpoints).CallAsync(start, isWrite: false, timeout, stop);
+            return await (group ?? endpoints).CallAsync(start, CallRules.Read(timeout), stop);
         }
         catch (CallFailedException failure)
         {

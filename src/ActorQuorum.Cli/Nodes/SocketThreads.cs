@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net.Sockets;
+using ActorQuorum.Platform.Threads;
 
 namespace ActorQuorum.Cli.Nodes;
 
@@ -9,7 +10,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 internal static class SocketThreads
 {
-    private const string Inline = "DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS";
+    private const string Inline = PollingThread.InlineVariable;
     private const string Count = "DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT";
 
     /// <summary>Call this before the first socket is used. It does nothing if the operator has set one of the variables.</summary>
@@ -23,6 +24,7 @@ internal static class SocketThreads
         {
             // The runtime reads the variables once, for the first socket.
             using var first = new Socket(SocketType.Stream, ProtocolType.Tcp);
+            PollingThread.IsInUse = true;
         }
         finally
         {

@@ -1,7 +1,7 @@
-using System.Diagnostics;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Offline;
@@ -14,30 +14,29 @@ internal static class SnapshotDownload
     private const string Incomplete = "the snapshot download was incomplete";
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public static async Task<SnapshotSummary> SaveAsync(
-        IReadOnlyList<Endpoint> endpoints, string path, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task<SnapshotSummary> SaveAsync(Session session, string path, TimeSpan timeout, CancellationToken cancellationToken)
     {
-        var rounds = new RetryRounds(Stopwatch.GetTimestamp(), timeout);
-        while (true)
+        try
         {
-            var failures = new List<CallFailedException>();
-            foreach (var endpoint in endpoints)
-            {
-                try
-                {
-                    return await SaveAsync(endpoint, path, cancellationToken);
-                }
-                catch (CallFailedException e)
-                {
-                    failures.Add(e);
-                }
-            }
+            var rules = CallRules.Read(timeout) with { SkipsProbes = true };
+            return await session.StreamAsync(AttemptAsync, rules, TimeProvider.System, cancellationToken);
+        }
+        catch (CallFailedException failure)
+        {
+            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
+        }
 
-            // A download that has begun is not repeated, because it can be large.
-            var failure = CallFailedException.Combine(failures);
-            if (!failures.TrueForAll(e => e.Failure is CallFailure.NotSent or CallFailure.NotTaken)
-                || !await rounds.WaitAsync(failure, cancellationToken))
-                throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
+        async Task<SnapshotSummary> AttemptAsync(StreamAttempt attempt)
+        {
+            try
+            {
+                return await SaveAsync(attempt.Endpoint, path, cancellationToken);
+            }
+            catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken))
+            {
+                // Another node may succeed. But no node is asked twice, because a download can be large.
+                throw new CallFailedException(CallFailure.AnswerLost, e.Message, e) { Address = e.Address, IsLasting = true };
+            }
         }
     }
 

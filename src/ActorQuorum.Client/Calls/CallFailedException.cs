@@ -1,3 +1,5 @@
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Calls;
@@ -33,8 +35,6 @@ internal enum CallFailure
 internal sealed class CallFailedException(CallFailure failure, string message, Exception? innerException = null)
     : Exception(message, innerException)
 {
-    private const string NoGrpc = "Bad gRPC response";
-
     public CallFailure Failure { get; } = failure;
 
     /// <summary>The address of the endpoint that failed, or null if all endpoints failed.</summary>
@@ -49,7 +49,36 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// <summary>Whether all endpoints failed, and one of them may soon do better: it is down, is starting or has no leader.</summary>
     public bool IsTemporary { get; init; }
 
+    /// <summary>Whether another round must not follow, because this endpoint would fail in the same way.</summary>
+    public bool IsLasting { get; init; }
+
     public Status? Status => (InnerException as RpcException)?.Status;
+
+    public bool MayHaveEffect => Failure is CallFailure.Unavailable or CallFailure.AnswerLost;
+
+    /// <summary>Whether a write has succeeded, but its answer was too large to keep.</summary>
+    public bool HasTakenEffect => Message.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
+
+    /// <summary>Whether the state machine has refused a write. It first checks that no earlier attempt has succeeded.</summary>
+    public bool IsFromStateMachine => Failure == CallFailure.Refused && Status?.StatusCode switch
+    {
+        StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
+        StatusCode.FailedPrecondition => Message != EtcdErrors.NeedsUpgrade,
+
+        // Version 0.9 takes a strict append for malformed, in every attempt.
+        _ => Message is "etcdserver: key not found" or EtcdErrors.Malformed,
+    };
+
+    /// <summary>
+    /// Whether the server lacks the method, or its feature level. A program that hosts an older release passes the path to its own routes,
+    /// which can give any answer.
+    /// </summary>
+    public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Message == EtcdErrors.NeedsUpgrade
+        || ForeignResponse.GetHttpStatus(InnerException as RpcException) is < 500 and not (408 or 413 or 429)
+        || Causes.Exists(cause => cause.LacksMethod);
+
+    /// <summary>The failures of the single endpoints, if all have failed.</summary>
+    private List<CallFailedException> Causes { get; init; } = [];
 
     /// <summary>A stopping node and a proxy without a node have the code Unavailable. An internal error does not.</summary>
     private bool MayEndSoon =>
@@ -65,11 +94,10 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     public static CallFailedException Combine(List<CallFailedException> failures) =>
         new(CallFailure.NoQuorum, string.Join("; ", failures.Select(e => $"{e.Address}: {e.Message}")))
         {
+            Causes = failures,
             IsUnreachable = failures.TrueForAll(e => e.Failure is CallFailure.NotSent or CallFailure.AnswerLost),
             IsTlsError = failures.Exists(e => e.IsTlsError) && failures.TrueForAll(e => e.Failure == CallFailure.NotSent),
 
-            // A web program answers a method that it lacks with a page, and would do so again.
-            IsTemporary = failures.Exists(e => e.MayEndSoon)
-                && !failures.Exists(e => e.Failure == CallFailure.AnswerLost && e.Message.Contains(NoGrpc, StringComparison.Ordinal)),
+            IsTemporary = failures.Exists(e => e.MayEndSoon) && !failures.Exists(e => e.IsLasting),
         };
 }

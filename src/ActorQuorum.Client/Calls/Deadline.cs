@@ -6,8 +6,9 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>The time limit of a call with all its attempts.</summary>
 internal readonly record struct Deadline(long StartedAt, TimeSpan Timeout)
 {
-    public TimeSpan Remaining =>
-        Timeout - Scheduler.Time.GetElapsedTime(StartedAt) is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
+    public TimeSpan Elapsed => Scheduler.Time.GetElapsedTime(StartedAt);
+
+    public TimeSpan Remaining => Timeout - Elapsed is { Ticks: > 0 } left ? left : TimeSpan.FromMilliseconds(1);
 
     public static Deadline After(TimeSpan timeout) => new(Scheduler.Time.GetTimestamp(), timeout);
 

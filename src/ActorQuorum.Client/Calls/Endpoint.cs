@@ -21,8 +21,8 @@ internal sealed class Endpoint : IDisposable
     // A node uses this prefix when it rejects a login or a stream for a temporary reason.
     private const string TryAgainPrefix = "actorquorum: try again: ";
 
-    // After an error with one of these prefixes, a write may have taken effect. The second means that a proxy failed.
-    private static readonly string[] UnknownOutcomePrefixes = ["actorquorum: internal error", "Bad gRPC response. HTTP status code: 5"];
+    // After an error with this prefix, a write may have taken effect.
+    private const string InternalErrorPrefix = "actorquorum: internal error";
 
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
@@ -147,9 +147,33 @@ internal sealed class Endpoint : IDisposable
         }
     }
 
-    /// <summary>Renews a lease with the current token. A token that is in use does not expire by default.</summary>
-    public bool TryKeepAliveWithoutPool(long id, uint dialNumber, TimeSpan timeout) =>
-        !Volatile.Read(ref _isDisposed) && BlockingKeepAlive.TrySend(_dialer, dialNumber, Login?.Token, id, timeout);
+    /// <summary>Like the call with a timeout, but logs in again once if the node rejects the token.</summary>
+    public Task<T> CallWithLoginAsync<T>(
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Deadline deadline, CancellationToken cancellationToken)
+    {
+        var call = CallAsync(start, deadline.Remaining, cancellationToken);
+        return Login is null ? call : RepeatIfRejectedAsync();
+
+        async Task<T> RepeatIfRejectedAsync()
+        {
+            try
+            {
+                return await call.AnyContext();
+            }
+            catch (CallFailedException e) when (Login.IsRejection(e.Message))
+            {
+                return await CallAsync(start, deadline.Remaining, cancellationToken).AnyContext();
+            }
+        }
+    }
+
+    /// <exception cref="CallFailedException">The server returned an error or did not respond in time.</exception>
+    public Task<StatusResponse> ReadStatusAsync(
+        TimeSpan timeout, Metadata? headers = null, CancellationToken cancellationToken = default) =>
+        CallAsync(
+            (node, options) => node.Calls.AsyncUnaryCall(
+                EtcdMethods.Status, null, headers is null ? options : options.WithHeaders(headers), new StatusRequest()),
+            timeout, cancellationToken);
 
     /// <summary>Returns the text of a status, followed by the reason if the node has sent one.</summary>
     public static string GetMessage(RpcException e) =>
@@ -175,11 +199,15 @@ internal sealed class Endpoint : IDisposable
             CreateException(CallFailure.NotTaken, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } => CreateException(CallFailure.Unavailable, GetMessage(e), e),
 
-        // Grpc.Net.Client reports a response without a gRPC status as Cancelled.
-        { StatusCode: StatusCode.Cancelled } => CreateException(CallFailure.AnswerLost, GetMessage(e), e),
+        // A web program answers a method that it lacks with a page, and would do so again.
+        { StatusCode: StatusCode.Cancelled } => new(CallFailure.AnswerLost, GetMessage(e), e)
+        {
+            Address = Address, IsLasting = ForeignResponse.GetHttpStatus(e) is not null,
+        },
         { StatusCode: StatusCode.PermissionDenied } status when status.Detail.StartsWith(ActorQuorumPrefix, StringComparison.Ordinal) =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
-        var status when UnknownOutcomePrefixes.Any(prefix => status.Detail.StartsWith(prefix, StringComparison.Ordinal)) =>
+        var status
+            when status.Detail.StartsWith(InternalErrorPrefix, StringComparison.Ordinal) || ForeignResponse.GetHttpStatus(e) >= 500 =>
             CreateException(CallFailure.Unavailable, status.Detail, e),
         _ => CreateException(CallFailure.Refused, GetMessage(e), e),
     };

@@ -78,9 +78,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
         try
         {
             var headers = endpoint.Login is null ? s_probe : s_probeWithLogin;
-            return OnStatus(await endpoint.CallAsync(
-                (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Status, null, options.WithHeaders(headers), new StatusRequest()),
-                _failures < 2 ? s_timeout : 2 * s_timeout).AnyContext());
+            return OnStatus(await endpoint.ReadStatusAsync(_failures < 2 ? s_timeout : 2 * s_timeout, headers).AnyContext());
         }
         catch (CallFailedException e)
         {

@@ -22,6 +22,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private const int FullMessageBytes = 32 << 10;
     private const int CallOverheadBytes = 64;
 
+    /// <summary>By default, nginx resets a stream whose requests exceed 1 MiB together.</summary>
+    private const int MaxProxiedBytes = 768 << 10;
+
     /// <summary>A proxy, or a program that hosts the node, checks a stream only when it opens.</summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromMinutes(1);
 
@@ -41,6 +44,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private DateTime _lastCallAt = Scheduler.UtcNow;
     private long _lastId;
     private long _lastSentId;
+    private long _bytesLeft = long.MaxValue;
 
     /// <summary>The callers that have their answers, and wait in the thread pool's queue.</summary>
     private int _wokenCallers;
@@ -68,6 +72,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             using var stream = calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
             using var timer = _timer = Scheduler.Time.CreateTimer(_ => OnTimer(stream), null, s_maxOpening, Timeout.InfiniteTimeSpan);
             if (!await stream.ResponseStream.MoveNext().AnyContext()) return false;
+            if (HasProxy(stream.ResponseHeadersAsync)) _bytesLeft = MaxProxiedBytes;
             _isReady = true;
             lock (_gate) CheckAt(Scheduler.UtcNow);
             _ = SendAsync(stream.RequestStream);
@@ -128,6 +133,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             if (ShouldSend) Notify();
         }
     }
+
+    private static bool HasProxy(Task<Metadata> headers) =>
+        headers.IsCompletedSuccessfully && headers.Result.GetValue("server") is not (null or "Kestrel");
 
     private static DateTime GetDueTime(OpenCall call) =>
         call.IsLate || call.Deadline - call.StartedAt < s_usualTime ? call.Deadline : call.StartedAt + s_usualTime;
@@ -191,9 +199,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             call.Message.TimeoutMs = (int)Math.Min(Math.Ceiling((call.Deadline - now).TotalMilliseconds), int.MaxValue);
             batch.Calls.Add(call.Message);
             sizeBytes += CallOverheadBytes + call.Message.Request.Length;
+            _bytesLeft -= CallOverheadBytes + call.Message.Request.Length;
             _lastSentId = call.Message.Id;
         }
 
+        if (_bytesLeft <= 0) DeclineFrom(_lastSentId + 1);
         return batch;
     }
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using Google.Protobuf;
@@ -13,44 +14,46 @@ internal readonly record struct RawCall(CommandKind Kind, Method<ByteString, Byt
 /// Makes the first attempt of a small call on the stream of the node that is answering. Nearly all such calls soon succeed. Any other
 /// attempt goes to the layers that watch and repeat calls, which treat it as their own first one.
 /// </summary>
-internal sealed class ShortWay(EndpointGroup endpoints)
+internal sealed class ShortWay(Session session)
 {
     private const int MaxCopiedBytes = 64 << 10;
 
-    private readonly RetriedWrites _writes = new(endpoints);
+    private readonly NumberedWrites _writes = new(session);
     private readonly Dictionary<Endpoint, SmallCalls> _calls =
-        endpoints.Endpoints.ToDictionary(node => node, node => new SmallCalls(node.Calls));
+        session.Endpoints.ToDictionary(node => node, node => new SmallCalls(node.Calls));
 
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async Task<ByteString> ReadAsync(RawCall read, bool needsLeader, TimeSpan timeout, CancellationToken cancellationToken)
     {
         var deadline = Deadline.After(timeout);
-        var node = endpoints.Responsive;
+        var node = session.Responsive;
         var begun = node is null ? null : _calls[node].TryStream(read, ByteString.Empty, timeout, cancellationToken);
         if (begun is not null)
         {
             using (begun.CancelWith(cancellationToken)) await begun.Task.AnyContext();
             if (begun.Answer is { } answer)
             {
-                endpoints.OnAnswered(node!, needsLeader);
+                session.OnAnswered(node!, needsLeader);
                 return answer;
             }
         }
 
-        var first = begun is null ? null : node;
-        return await endpoints.CallWatchedAsync(Continue(read, begun), isWrite: false, needsLeader, deadline, first, cancellationToken)
-            .AnyContext();
+        var rules = new CallRules(Repetition.Harmless, deadline, Supervision.Copies)
+        {
+            NeedsLeader = needsLeader, First = begun is null ? null : node,
+        };
+        return await session.CallAsync(Continue(read, begun), rules, cancellationToken).AnyContext();
     }
 
-    /// <inheritdoc cref="RetriedWrites.CallAsync"/>
+    /// <inheritdoc cref="NumberedWrites.CallAsync"/>
     public async Task<ByteString> WriteAsync(
         RawCall write, ReadOnlyMemory<byte> key, TimeSpan timeout, bool isNewMethod, CancellationToken cancellationToken)
     {
         var deadline = Deadline.After(timeout);
 
         // A stream cannot carry an idempotency key.
-        var node = key.IsEmpty ? endpoints.Responsive : null;
-        using var number = node is not null && _calls[node].HasStream ? _writes.Session?.Begin() : null;
+        var node = key.IsEmpty ? session.Responsive : null;
+        using var number = node is not null && _calls[node].HasStream ? _writes.Numbers?.Begin() : null;
         var begun = number is null
             ? null
             : _calls[node!].TryStream(write, UnsafeByteOperations.UnsafeWrap(number.Bytes), timeout, cancellationToken);
@@ -59,14 +62,14 @@ internal sealed class ShortWay(EndpointGroup endpoints)
             using (begun.CancelWith(cancellationToken)) await begun.Task.AnyContext();
             if (begun.Answer is { } answer)
             {
-                endpoints.OnAnswered(node!, needsLeader: true);
+                session.OnAnswered(node!, needsLeader: true);
                 return answer;
             }
         }
 
-        var start = new WriteStart(number, begun is null ? null : node, write.Request.Length <= MaxCopiedBytes);
-        return await _writes.CallAsync(Continue(write, begun, key.IsEmpty), key, deadline, isNewMethod, start, cancellationToken)
-            .AnyContext();
+        var supervision = write.Request.Length <= MaxCopiedBytes ? Supervision.Copies : Supervision.Moves;
+        var rules = NumberedWrites.GetRules(deadline, supervision) with { IsNewMethod = isNewMethod, First = begun is null ? null : node };
+        return await _writes.CallAsync(Continue(write, begun, key.IsEmpty), rules, key, number, cancellationToken).AnyContext();
     }
 
     /// <summary>Returns a function that starts unary calls. Its first use awaits <paramref name="begun"/> instead, if set.</summary>

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
@@ -12,7 +12,7 @@ namespace ActorQuorum.Client.Telemetry;
 /// Gives each request a span and a duration, by OpenTelemetry's conventions for database clients. They include its retries, and never
 /// have a key or a value.
 /// </summary>
-internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints) : IStoreGateway
+internal sealed class TracedGateway(IStoreGateway inner, Session session) : GatewayDecorator(inner)
 {
     public const string Name = "ActorQuorum.Client";
 
@@ -23,29 +23,15 @@ internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints
         "db.client.operation.duration", "s", "The duration of the client's requests, with their retries.", tags: null,
         new() { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] });
 
-    public long Term => inner.Term;
-
-    public QuorumException? Outage => inner.Outage;
-
-    public TimeSpan LeaveTimeout => inner.LeaveTimeout;
-
     private static bool IsObserved => s_spans.HasListeners() || s_duration.Enabled;
 
-    public bool TryKeepAliveWithoutPool(long id, TimeSpan timeout) => inner.TryKeepAliveWithoutPool(id, timeout);
-
-    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => IsObserved
+    public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => IsObserved
         ? ObserveAsync(command, consistency: null, cancellationToken)
-        : inner.ProposeAsync(command, cancellationToken);
+        : base.ProposeAsync(command, cancellationToken);
 
-    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        IsObserved ? ObserveAsync(query, consistency, cancellationToken) : inner.QueryAsync(query, consistency, cancellationToken);
-
-    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        inner.WatchAsync(keys, fromRevision, cancellationToken);
-
-    public IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        inner.WatchAsync(keys, fromRevision, kind, cancellationToken);
+    public override Task<CommandResult> QueryAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        IsObserved ? ObserveAsync(query, consistency, cancellationToken) : base.QueryAsync(query, consistency, cancellationToken);
 
     private static string GetErrorType(Exception error) =>
         error is QuorumException failure ? failure.Error.ToString() : error.GetType().FullName!;
@@ -65,8 +51,8 @@ internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints
         try
         {
             var sending = consistency is { } level
-                ? inner.QueryAsync(request, level, cancellation)
-                : inner.ProposeAsync(request, cancellation);
+                ? base.QueryAsync(request, level, cancellation)
+                : base.ProposeAsync(request, cancellation);
             var result = await sending.AnyContext();
             if (result.IsSuccess) return result;
             var status = ((StatusCode)result.Code).ToString();
@@ -83,7 +69,7 @@ internal sealed class TracedGateway(IStoreGateway inner, EndpointGroup endpoints
         }
         finally
         {
-            var server = endpoints.Current.Url;
+            var server = session.Current.Url;
             tags.Add("server.address", server.DnsSafeHost);
             tags.Add("server.port", server.Port);
             s_duration.Record(Stopwatch.GetElapsedTime(startedAt).TotalSeconds, tags);

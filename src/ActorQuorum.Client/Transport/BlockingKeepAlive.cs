@@ -34,8 +34,9 @@ internal static class BlockingKeepAlive
         Settings = 4,
     }
 
-    public static bool TrySend(Dialer dialer, uint dialNumber, string? token, long id, TimeSpan timeout)
+    public static bool TrySend(Dialer dialer, LeaseRenewal renewal)
     {
+        var (id, token, dialNumber, timeout, _) = renewal;
         try
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };

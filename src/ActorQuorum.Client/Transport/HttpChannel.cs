@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Grpc.Core;
 using Grpc.Net.Client;
 
@@ -45,6 +46,9 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         old?.Release();
     }
 
+    public void KeepAliveWithoutPool(LeaseRenewal renewal) =>
+        renewal.Done(!Volatile.Read(ref _isDisposed) && BlockingKeepAlive.TrySend(_dialer, renewal));
+
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (_tokens is not null)
@@ -54,12 +58,14 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
             if (token is not null) request.Headers.TryAddWithoutValidation("authorization", token);
         }
 
+        if (Activity.Current is { } trace) DistributedContextPropagator.Current.Inject(trace, request, AddHeader);
         var hasDeadline = request.Headers.NonValidated.Contains("grpc-timeout");
         var connection = UseConnection();
         try
         {
             var response = await connection.SendAsync(request, cancellationToken).ConfigureAwait(false);
             connection.OnResponse();
+            ForeignResponse.Mark(response);
             if (!hasDeadline) connection.KeepFor(response);
             return response;
         }
@@ -75,6 +81,12 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         lock (_gate) _isDisposed = true;
         Reconnect();
         base.Dispose(disposing);
+    }
+
+    private static void AddHeader(object? request, string name, string value)
+    {
+        var headers = ((HttpRequestMessage)request!).Headers;
+        if (!headers.NonValidated.Contains(name)) headers.TryAddWithoutValidation(name, value);
     }
 
     private HttpConnection UseConnection()
@@ -93,6 +105,9 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         var handler = new SocketsHttpHandler
         {
             UseProxy = false,
+
+            // The handler would begin a trace for each renewal and each check. A request has the client's own span instead.
+            ActivityHeadersPropagator = null,
 
             // Use pings to detect a paused node. Its connections stay open, so a call without a deadline would otherwise hang.
             KeepAlivePingDelay = TimeSpan.FromSeconds(5),

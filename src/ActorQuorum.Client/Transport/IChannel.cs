@@ -28,7 +28,17 @@ internal interface IChannel : IDisposable
 
     /// <summary>Gives later calls a new connection, which may reach another node. Running calls keep the old one.</summary>
     void Reconnect();
+
+    /// <summary>Makes one attempt on a connection of its own. It may block the calling thread.</summary>
+    void KeepAliveWithoutPool(LeaseRenewal renewal);
 }
+
+/// <param name="Id">The lease.</param>
+/// <param name="Token">The token of the current login, or null.</param>
+/// <param name="DialNumber">Selects one of a name's addresses.</param>
+/// <param name="Timeout">The time for the connection and the answer.</param>
+/// <param name="Done">Learns whether the lease was renewed.</param>
+internal sealed record LeaseRenewal(long Id, string? Token, uint DialNumber, TimeSpan Timeout, Action<bool> Done);
 
 /// <summary>A call was not sent, because there was no usable connection.</summary>
 internal sealed class NotConnectedException(string message, Exception? cause, bool isTlsError) : IOException(message, cause)

@@ -4,6 +4,17 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Client.Watches;
 
+/// <summary>The options of a watch besides its keys.</summary>
+[Flags]
+internal enum WatchDetails : byte
+{
+    None = 0,
+    PreviousValues = 1,
+
+    /// <summary>The node may split a revision. Such a watch cannot pause, so its slow reader holds up the whole stream.</summary>
+    Fragments = 2,
+}
+
 /// <summary>One watch of a <see cref="WatchStream"/>, with the responses that its reader has not taken yet.</summary>
 /// <remarks>The lock of the client's <see cref="WatchBuffers"/> guards all members.</remarks>
 internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStream stream)
@@ -16,6 +27,8 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     private TaskCompletionSource? _reader;
 
     public KeyInterval Keys => keys;
+
+    public WatchDetails Details { get; init; }
 
     public WatchStream Stream { get; set; } = stream;
 

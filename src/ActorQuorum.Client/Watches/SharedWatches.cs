@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
@@ -11,7 +11,7 @@ namespace ActorQuorum.Client.Watches;
 /// The watches of a client. They share a few streams, on a connection of their own. Locks and local copies each have a stream, so that
 /// they never wait behind other watches.
 /// </summary>
-internal sealed class SharedWatches(EndpointGroup endpoints, StartRevisions starts, WatchBuffers buffers)
+internal sealed class SharedWatches(Session session, WatchBuffers buffers)
 {
     public const int OrdinaryStreams = 4;
 
@@ -21,30 +21,59 @@ internal sealed class SharedWatches(EndpointGroup endpoints, StartRevisions star
     private readonly WatchStream?[] _streams = new WatchStream?[OrdinaryStreams + 2];
     private int _nextOrdinary;
 
+    /// <summary>How long a stream looks for a node before its watches fail.</summary>
+    public TimeSpan Patience { get; init; } = Timeout.InfiniteTimeSpan;
+
     public async IAsyncEnumerable<StoreChanges> ReadAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, [EnumeratorCancellation] CancellationToken cancellationToken)
+        KeyInterval keys, long fromRevision, WatchKind kind, StartRevisions starts,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        if (keys.Start.Length + keys.RangeEnd.Length > MaxKeyBytes)
-            throw new QuorumException(QuorumError.TooLarge, $"the keys of a watch can have {MaxKeyBytes} bytes together; use shorter ones");
+        ThrowIfTooLong(keys);
 
         // With a known revision, the watch can resume on another node even before its first event.
         if (fromRevision == 0) fromRevision = await starts.ReadAsync(keys).WaitAsync(cancellationToken).AnyContext() + 1;
-        var watch = Open(keys, fromRevision, kind);
+        var watch = Open(keys, fromRevision, kind, WatchDetails.PreviousValues);
         try
         {
             while (true)
             {
-                cancellationToken.ThrowIfCancellationRequested();
-                if (Take(watch, out var arrival) is { } changes)
-                    foreach (var revision in changes) yield return revision;
+                if (Take(watch, out var arrival, cancellationToken) is { } response)
+                    foreach (var revision in ToChanges(response)) yield return revision;
                 else
-                    await arrival!.WaitAsync(cancellationToken).AnyContext();
+                    await arrival!.AnyContext();
             }
         }
         finally
         {
             Close(watch);
         }
+    }
+
+    /// <summary>Returns etcd's responses that have events. <paramref name="fromRevision"/> must be positive.</summary>
+    public async IAsyncEnumerable<WatchResponse> ReadResponsesAsync(
+        KeyInterval keys, long fromRevision, WatchKind kind, WatchDetails details,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        ThrowIfTooLong(keys);
+        var watch = Open(keys, fromRevision, kind, details);
+        try
+        {
+            while (true)
+            {
+                if (Take(watch, out var arrival, cancellationToken) is { } response) yield return response;
+                else await arrival!.AnyContext();
+            }
+        }
+        finally
+        {
+            Close(watch);
+        }
+    }
+
+    private static void ThrowIfTooLong(KeyInterval keys)
+    {
+        if (keys.Start.Length + keys.RangeEnd.Length > MaxKeyBytes)
+            throw new QuorumException(QuorumError.TooLarge, $"the keys of a watch can have {MaxKeyBytes} bytes together; use shorter ones");
     }
 
     private static List<StoreChanges> ToChanges(WatchResponse response) =>
@@ -56,7 +85,7 @@ internal sealed class SharedWatches(EndpointGroup endpoints, StartRevisions star
     private static StoreChange ToChange(Event change) =>
         new(change.Kv.Key.Memory, change.Type == Event.Types.EventType.Delete ? null : change.Kv.ToEntry(), change.PrevKv?.ToEntry());
 
-    private SharedWatch Open(KeyInterval keys, long fromRevision, WatchKind kind)
+    private SharedWatch Open(KeyInterval keys, long fromRevision, WatchKind kind, WatchDetails details)
     {
         lock (buffers.Gate)
         {
@@ -66,26 +95,25 @@ internal sealed class SharedWatches(EndpointGroup endpoints, StartRevisions star
                 WatchKind.Unbroken => OrdinaryStreams + 1,
                 _ => _nextOrdinary = (_nextOrdinary + 1) % OrdinaryStreams,
             };
-            var stream = _streams[place] = _streams[place]?.Newest ?? new(endpoints, buffers, kind);
-            var watch = new SharedWatch(keys, fromRevision, stream);
+            var stream = _streams[place] = _streams[place]?.Newest ?? new(session, buffers, kind, Patience);
+            var watch = new SharedWatch(keys, fromRevision, stream) { Details = details };
             stream.Add(watch);
             return watch;
         }
     }
 
-    /// <summary>Returns the changes of the next response, or else a task that completes when there is one.</summary>
-    private List<StoreChanges>? Take(SharedWatch watch, out Task? arrival)
+    /// <summary>Returns the next response, or else a task that completes when there is one.</summary>
+    private WatchResponse? Take(SharedWatch watch, out Task? arrival, CancellationToken cancellationToken)
     {
-        WatchResponse? response;
+        cancellationToken.ThrowIfCancellationRequested();
         lock (buffers.Gate)
         {
-            response = watch.Take(buffers);
+            var response = watch.Take(buffers);
             if (response is null && watch.Failure is { } failure) throw failure;
-            if (watch is { IsPaused: true, HasUnread: false, Failure: null }) watch.Stream.Resume(watch);
-            arrival = response is null ? watch.WaitAsync() : null;
+            if (watch is { HasUnread: false, Failure: null }) watch.Stream.OnCaughtUp(watch);
+            arrival = response is null ? watch.WaitAsync().WaitAsync(cancellationToken) : null;
+            return response;
         }
-
-        return response is null ? null : ToChanges(response);
     }
 
     private void Close(SharedWatch watch)

@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using Grpc.Core;
 
 namespace ActorQuorum.Client.Watches;
 
@@ -16,7 +17,19 @@ internal static class WatchErrors
                 + "can have 400,000. Raise that setting, or watch a prefix instead of single keys");
         }
 
+        cause ??= new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
         var explained = Denials.Explain(reason, endpoint.Login?.Name, $"watch {Denials.Describe(keys)}");
         return new(QuorumError.Refused, $"{endpoint.Address}: {explained}", cause);
+    }
+
+    public static QuorumException NotResumed(long revision, CallFailedException outage) =>
+        new(QuorumError.NoLeader, $"no node can resume the watch at revision {revision}; last error: {outage.Message}.", outage);
+
+    /// <summary>Describes the end of a stream whose watches can resume.</summary>
+    public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)
+    {
+        var failure = error is RpcException ended ? endpoint.TranslateException(ended) : null;
+        if (failure is { Failure: not (CallFailure.Refused or CallFailure.WrongEndpoint) }) return failure;
+        return new(CallFailure.Unavailable, failure?.Message ?? "the node ended the watch", error) { Address = endpoint.Address };
     }
 }

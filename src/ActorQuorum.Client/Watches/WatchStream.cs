@@ -1,5 +1,7 @@
 using System.Diagnostics;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
@@ -13,7 +15,7 @@ namespace ActorQuorum.Client.Watches;
 /// of a slow reader is cancelled at the node, and created again when the reader has caught up.
 /// </summary>
 /// <remarks>Callers of the public methods hold the lock of the <see cref="WatchBuffers"/>.</remarks>
-internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers, WatchKind kind)
+internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKind kind, TimeSpan patience)
 {
     private const int MaxUnconfirmed = 1024;
 
@@ -36,9 +38,13 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     private readonly Queue<long> _unconfirmed = new();
 
     private readonly ChangeSignal _hasRequests = new();
+    private readonly ChangeSignal _hasCaughtUp = new();
     private readonly StreamPulse _pulse = new();
     private long _lastId;
     private bool _isRunning;
+
+    /// <summary>The watch with fragments whose reader the stream waits for, or null.</summary>
+    private SharedWatch? _awaited;
 
     /// <summary>Whether the stream ends with its last watch, because no new watch can get it.</summary>
     private bool _isSplitOff;
@@ -59,7 +65,28 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         _ = Scheduler.Run(RunAsync);
     }
 
-    public void Resume(SharedWatch watch)
+    /// <summary>The watch's reader has taken all responses.</summary>
+    public void OnCaughtUp(SharedWatch watch)
+    {
+        StopAwaiting(watch);
+        if (watch.IsPaused) Resume(watch);
+    }
+
+    public void Remove(SharedWatch watch)
+    {
+        _watches.Remove(watch);
+        StopAwaiting(watch);
+        CancelAtNode(watch);
+    }
+
+    private void StopAwaiting(SharedWatch watch)
+    {
+        if (_awaited != watch) return;
+        _awaited = null;
+        _hasCaughtUp.Set();
+    }
+
+    private void Resume(SharedWatch watch)
     {
         watch.IsPaused = false;
         if (_successor is null)
@@ -71,12 +98,6 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
 
         Remove(watch);
         Newest.Add(watch);
-    }
-
-    public void Remove(SharedWatch watch)
-    {
-        _watches.Remove(watch);
-        CancelAtNode(watch);
     }
 
     private void CancelAtNode(SharedWatch watch)
@@ -100,38 +121,62 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     private async Task RunAsync()
     {
         Activity.Current = null;
-        var route = new StreamRoute(endpoints, usesWatchLink: true);
-        while (true)
+        try
         {
-            var serving = ServeAsync(route);
-            await serving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-            route.OnFailed();
+            // The pulse finds a silent node, so the stream needs no probes.
+            var rules = new CallRules(Repetition.Stream, Deadline.After(patience)) { SkipsProbes = true };
+            await session.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
+        }
+        catch (CallFailedException outage)
+        {
             lock (buffers.Gate)
             {
-                HandleEnd(route.Endpoint, serving.Exception?.InnerException);
-                _isRunning = _watches.Count > 0;
-                if (!_isRunning && _isSplitOff) buffers.SplitOffStreams--;
-                if (!_isRunning) return;
+                FailAll(watch => WatchErrors.NotResumed(watch.Next, outage));
+                Stop();
             }
-
-            await route.MoveOnAsync(CancellationToken.None).AnyContext();
         }
     }
 
-    /// <summary>Returns when the connection has failed, or is of no further use.</summary>
-    private async Task ServeAsync(StreamRoute route)
+    /// <summary>Returns only when no watch is left.</summary>
+    private async Task<bool> AttemptAsync(StreamAttempt attempt)
     {
+        var serving = ServeAsync(attempt);
+        await serving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        var error = serving.Exception?.InnerException;
+        lock (buffers.Gate)
+        {
+            HandleEnd(attempt.Endpoint, error);
+            if (_watches.Count > 0) throw WatchErrors.Interrupted(attempt.Endpoint, error);
+            Stop();
+            return true;
+        }
+    }
+
+    private void Stop()
+    {
+        _isRunning = false;
+        if (_isSplitOff) buffers.SplitOffStreams--;
+    }
+
+    /// <summary>Returns when the connection has failed, or is of no further use.</summary>
+    private async Task ServeAsync(StreamAttempt attempt)
+    {
+        var channel = attempt.UseWatchLink();
         using var ended = new CancellationTokenSource();
-        using var call = route.Begin().AsyncDuplexStreamingCall(
+        using var call = channel.Calls.AsyncDuplexStreamingCall(
             EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: ended.Token));
         var sending = SendAsync(call.RequestStream, ended);
-        var ticking = TickAsync(route, ended);
+        var ticking = TickAsync(channel, ended);
         try
         {
             while (await call.ResponseStream.MoveNext(CancellationToken.None).AnyContext())
+            {
+                attempt.OnProgress();
                 lock (buffers.Gate)
-                    if (!TryHandle(route.Endpoint, call.ResponseStream.Current))
+                    if (!TryHandle(attempt.Endpoint, call.ResponseStream.Current))
                         return;
+                while (Volatile.Read(ref _awaited) is not null) await _hasCaughtUp.WaitAsync(ended.Token).AnyContext();
+            }
         }
         finally
         {
@@ -143,15 +188,15 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     }
 
     /// <summary>Ends the stream if its node is silent. A stream without watches is left alone.</summary>
-    private async Task TickAsync(StreamRoute route, CancellationTokenSource ended)
+    private async Task TickAsync(IChannel channel, CancellationTokenSource ended)
     {
         for (var isSilent = false; !isSilent;)
         {
             await Task.Delay(StreamPulse.Period, Scheduler.Time, ended.Token).AnyContext();
             lock (buffers.Gate)
             {
-                if (_watches.Count == 0) continue;
-                _pulse.OnTick(route.ReceivedBytes, buffers.EventResponses);
+                if (_watches.Count == 0 || _awaited is not null) continue;
+                _pulse.OnTick(channel.ReceivedBytes, buffers.EventResponses);
                 _hasRequests.Set();
                 isSilent = _pulse.IsSilent;
             }
@@ -211,7 +256,8 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
                 Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
                 RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
                 StartRevision = watch.Next,
-                PrevKv = true,
+                PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
+                Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
                 ProgressNotify = true,
             },
         };
@@ -246,6 +292,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         {
             // Nodes of earlier releases can report progress for a revision before the last event.
             watch.Next = Math.Max(watch.Next, WatchProtocol.GetNextRevision(response));
+            if (watch.HasUnread && watch.Details.HasFlag(WatchDetails.Fragments)) _awaited = watch;
         }
         else
         {
@@ -264,7 +311,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
         {
             if (_isSplitOff || buffers.SplitOffStreams >= MaxSplitOffStreams) return false;
             SplitOff();
-            _successor = new(endpoints, buffers, kind);
+            _successor = new(session, buffers, kind, patience);
         }
 
         Resume(watch);
@@ -280,6 +327,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     /// <summary>Fails the watches that cannot resume, and prepares the others for the next connection.</summary>
     private void HandleEnd(Endpoint endpoint, Exception? error)
     {
+        _awaited = null;
         foreach (var watch in _byId.Values) watch.Id = 0;
         _byId.Clear();
         _pulse.OnEnded(resumes: kind != WatchKind.Unbroken);
@@ -306,7 +354,7 @@ internal sealed class WatchStream(EndpointGroup endpoints, WatchBuffers buffers,
     /// <summary>A lost value ends the stream, and the node does not say whose it is. Halving the watches finds that out.</summary>
     private void Split()
     {
-        var other = new WatchStream(endpoints, buffers, kind);
+        var other = new WatchStream(session, buffers, kind, patience);
         other.SplitOff();
         foreach (var watch in _watches.Take(_watches.Count / 2).ToList())
         {

@@ -12,10 +12,13 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
     public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         var result = await CheckQuorumAsync(context, cancellationToken).ConfigureAwait(false);
-        if (result.Status != HealthStatus.Healthy || services.GetService<RefusedOptions>() is not { IsEmpty: false } refused) return result;
+        if (result.Status != HealthStatus.Healthy || services.GetService<RefusedSettings>() is not { } refused) return result;
+        if (refused.HasDocument)
+            return HealthCheckResult.Degraded("A JSON document of the settings is invalid, so its last valid values stay. See the log.");
+        if (refused.Options.IsEmpty) return result;
 
         // The reasons can quote a value, so only the log has them.
-        var names = string.Join(", ", refused.Keys.Select(options => options.Type.Name).Distinct());
+        var names = string.Join(", ", refused.Options.Keys.Select(options => options.Type.Name).Distinct());
         return HealthCheckResult.Degraded($"The settings for {names} are invalid, so the last valid ones stay in use. See the log.");
     }
 

@@ -42,6 +42,16 @@ internal sealed class HostedQuorum(IServiceCollection registrations, IServicePro
 /// <summary>The settings of a host's client, for those who need one before the host is built.</summary>
 internal sealed record AddedClient(QuorumClientOptions Options)
 {
+    /// <summary>Whether a test can still replace the connection string.</summary>
+    public bool IsProvisional { get; } = Options.ReadAgain is not null && TestQuorum.IsHostIntercepted();
+
+    /// <summary>The text of the settings has all but the password.</summary>
+    public bool WasReplaced => $"{Final}" != $"{Options}" || Final.Password != Options.Password;
+
+    /// <summary>The settings of a built host.</summary>
+    public QuorumClientOptions Final =>
+        IsProvisional && Options.ReadAgain!() is { } now ? now with { ReadAgain = Options.ReadAgain } : Options;
+
     public static AddedClient? Find(IServiceCollection services) =>
         services.FirstOrDefault(service => service.ServiceType == typeof(AddedClient))?.ImplementationInstance as AddedClient;
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Logging;
 
@@ -22,8 +23,6 @@ internal sealed class StepAsideException(TimeSpan pause) : Exception
 internal sealed class LockLeadership(
     QuorumStore store, string name, QuorumLockOptions? options, HeldLeaderships leaderships, TimeProvider time, ILogger log)
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
-
     public async Task RunAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
     {
         var locks = new QuorumLocks(store, options);
@@ -39,11 +38,13 @@ internal sealed class LockLeadership(
 
     /// <summary>Does not wait through an outage. The lease then expires by itself.</summary>
     private async Task LeaveAsync(IAsyncDisposable held) =>
-        await held.DisposeAsync().AsTask().WaitAsync(store.Leases.LeaveTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await held.DisposeAsync().AsTask().WaitAsync(store.Leases.LeaveTimeout, Scheduler.Time)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private async Task CompeteAsync(QuorumLocks locks, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
     {
         QuorumError? reported = null;
+        var pauses = Backoff.Patient();
         while (!stop.IsCancellationRequested)
         {
             try
@@ -59,7 +60,7 @@ internal sealed class LockLeadership(
                 if (error.Error != reported)
                     log.LogWarning("Cannot wait for the lock {Lock}, and will try again: {Reason}", name, error.Message);
                 reported = error.Error;
-                await Task.Delay(s_retryPause, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await pauses.PauseAsync(stop).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {

@@ -65,8 +65,9 @@ public static class QuorumClientHostingExtensions
 
         // This reports a wrong address or certificate at once.
         new QuorumClient(options).Dispose();
-        services.AddSingleton(new AddedClient(options));
-        services.AddSingleton(_ => new QuorumClient(options));
+        var added = new AddedClient(options);
+        services.AddSingleton(added);
+        services.AddSingleton(_ => new QuorumClient(added.Final));
         HostedQuorum.AddTo(services);
         services.TryAddSingleton(provider => provider.GetRequiredService<HostedQuorum>().GetStore(nameof(QuorumStore)));
         return services;

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using ActorQuorum.Client;
 using Microsoft.Extensions.Configuration;
 
@@ -13,6 +14,16 @@ internal static class TestQuorum
 
     /// <summary>Tests run on busy machines.</summary>
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMinutes(1);
+
+    /// <summary>
+    /// Whether a tool such as WebApplicationFactory runs the program. It listens for the host, and adds its settings only when the program
+    /// builds that.
+    /// </summary>
+    public static bool IsHostIntercepted()
+    {
+        using var hosting = new DiagnosticListener("Microsoft.Extensions.Hosting");
+        return hosting.IsEnabled();
+    }
 
     public static QuorumClientOptions CreateClient(string address) => new() { Endpoints = [address], RequestTimeout = s_requestTimeout };
 

@@ -10,7 +10,7 @@ namespace ActorQuorum.LiveSettings;
 internal sealed class LastValidOptionsFactory<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T>(
     IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> finishers, IEnumerable<IValidateOptions<T>> validators,
-    RefusedOptions refused, ILogger<QuorumConfigurationProvider> log) : IOptionsFactory<T>
+    RefusedSettings refused, ILogger<QuorumConfigurationProvider> log) : IOptionsFactory<T>
     where T : class
 {
     private readonly OptionsFactory<T> _inner = new(setups, finishers, validators);
@@ -23,14 +23,14 @@ internal sealed class LastValidOptionsFactory<
         {
             var options = _inner.Create(name);
             _lastValid[name] = options;
-            if (refused.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
+            if (refused.Options.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
             return options;
         }
         catch (Exception error) when (_lastValid.TryGetValue(name, out var last))
         {
-            if (refused.GetValueOrDefault(key) != error.Message)
+            if (refused.Options.GetValueOrDefault(key) != error.Message)
                 log.LogError("{Options} keeps its last valid values: {Reason}", typeof(T).Name, error.Message);
-            refused[key] = error.Message;
+            refused.Options[key] = error.Message;
             return last;
         }
     }

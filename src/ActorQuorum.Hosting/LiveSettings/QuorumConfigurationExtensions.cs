@@ -32,10 +32,13 @@ public static class QuorumConfigurationExtensions
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         var provider = new QuorumConfigurationProvider(AsFolder(prefix), optional, patience);
         var hasNode = builder.Services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode)));
-        if (!hasNode && AddedClient.Find(builder.Services) is { } added)
-            provider.Connect = () => Own(new(TestQuorum.FindClient(builder.Configuration) ?? added.Options));
+        var added = hasNode ? null : AddedClient.Find(builder.Services);
+        var replacement = TestQuorum.FindClient(builder.Configuration);
+        if (added is not null) provider.Connect = () => Own(new(replacement ?? added.Options));
+        provider.IsProvisional = replacement is null && added is { IsProvisional: true };
         builder.Configuration.Add(provider);
         HostedQuorum.AddTo(builder.Services);
+        builder.Services.TryAddSingleton<RefusedSettings>();
 
         // The host creates its services in this order, so the others see the settings of a node.
         builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services => new SettingsService(provider, services)));
@@ -74,7 +77,7 @@ public static class QuorumConfigurationExtensions
         where TOptions : class
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.TryAddSingleton<RefusedOptions>();
+        builder.Services.TryAddSingleton<RefusedSettings>();
         builder.Services.TryAddSingleton<IOptionsFactory<TOptions>, LastValidOptionsFactory<TOptions>>();
         return builder.ValidateOnStart();
     }
@@ -91,8 +94,10 @@ public static class QuorumConfigurationExtensions
         {
             _provider = provider;
             provider.StartLogging(services.GetRequiredService<ILogger<QuorumConfigurationProvider>>());
+            services.GetRequiredService<RefusedSettings>().Follow(() => provider.HasRefusedDocument);
+            if (provider.IsProvisional) provider.Confirm(services.GetRequiredService<AddedClient>().WasReplaced);
             provider.Connect ??= () => (services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration)), null);
-            provider.Load();
+            provider.Start();
         }
 
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;

@@ -11,6 +11,10 @@ namespace ActorQuorum.LiveSettings;
 internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional, TimeSpan patience)
     : ConfigurationProvider, IConfigurationSource, IDisposable
 {
+    /// <summary>How long <c>Reload</c> waits for the keys. A later answer still changes the settings.</summary>
+    private static readonly TimeSpan s_maxReload = TimeSpan.FromSeconds(2);
+
+    private readonly Lock _showing = new();
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
     private readonly SettingNames _names = new();
     private volatile ILogger _log = NullLogger.Instance;
@@ -23,25 +27,49 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     /// <summary>Opens the store, and returns the client if this provider owns it. It is null while a host's node has not started.</summary>
     public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
 
+    /// <summary>Whether a test can still replace the cluster. A failed read then counts only after <see cref="Confirm"/>.</summary>
+    public bool IsProvisional { get; set; }
+
+    public bool HasRefusedDocument => _names.HasRefusedDocument;
+
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
         Interlocked.Increment(ref _users);
         return this;
     }
 
-    /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
+    /// <inheritdoc cref="Start"/>
     public override void Load()
+    {
+        // A listener of this provider can call Reload.
+        if (_copy is not { } copy) Start();
+        else if (!_showing.IsHeldByCurrentThread && Task.Run(copy.ReadAgainAsync).Wait(s_maxReload)) Show(copy);
+    }
+
+    /// <summary>Ends the provisional time. If the cluster was replaced, the next start uses the host's client.</summary>
+    public void Confirm(bool isReplaced)
+    {
+        IsProvisional = false;
+        if (!isReplaced) return;
+        Stop();
+        Connect = null;
+    }
+
+    /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
+    public void Start()
     {
         if (_copy is not null || Connect is null) return;
         (var store, _client) = Connect();
         var copy = _copy = new(store, StoreRange.StartingWith(prefix));
         try
         {
-            Show(Task.Run(() => copy.LoadAsync(patience)).GetAwaiter().GetResult());
+            Task.Run(() => copy.LoadAsync(patience)).GetAwaiter().GetResult();
+            Show(copy);
         }
         catch (QuorumException error) when (!isOptional)
         {
             Stop();
+            if (IsProvisional) return;
             var advice = error.Error == QuorumError.Refused ? "" : " To start without them, pass optional: true.";
             var message = $"Cannot read the settings under '{prefix}': {error.Message.TrimEnd('.')}.{advice}";
             throw new QuorumException(error.Error, message, error) { Cause = error.Cause };
@@ -85,7 +113,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
             if (state.Problem is { } problem && !hadProblem) Warn(problem);
             if (state.IsCurrent && hadProblem) _log.LogInformation("The settings under {Prefix} are current again", prefix);
             hadProblem = state.Problem is not null;
-            if (state.Revision > 0) Show(state);
+            Show(copy);
         }
     }
 
@@ -93,6 +121,14 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
 
     private void Warn(Exception problem) =>
         _log.LogWarning("The settings under {Prefix} stay as they are, because they cannot be read: {Reason}", prefix, problem.Message);
+
+    /// <summary>It takes the state within the lock, so that an older one never follows a newer one.</summary>
+    private void Show(LocalCopy copy)
+    {
+        lock (_showing)
+            if (copy == _copy && copy.Current is { Revision: > 0 } state)
+                Show(state);
+    }
 
     private void Show(LocalCopyState state)
     {

@@ -16,6 +16,9 @@ internal sealed class SettingNames
     /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
     private Dictionary<Bytes, List<(string Name, string? Value)>> _documents = [];
 
+    /// <summary>Whether a document has kept its previous values in the last read.</summary>
+    public bool HasRefusedDocument { get; private set; }
+
     /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
     /// <param name="entries">The keys, in the store's order.</param>
     /// <param name="prefixBytes">The length of their common prefix.</param>
@@ -34,6 +37,7 @@ internal sealed class SettingNames
         var previous = _documents;
         _documents = [];
         var room = MaxExpandedLength;
+        var hasRefused = false;
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = entry.Value.ToString().TrimStart('\uFEFF');
@@ -46,12 +50,14 @@ internal sealed class SettingNames
                 if (previous.TryGetValue(entry.Key, out values)) warnings.Add($"'{entry.Key}' keeps its previous values, because {reason}");
                 else if (room < 0 || LooksLikeJson(text)) warnings.Add($"'{entry.Key}' stays text, because {reason}");
                 if (values is null) continue;
+                hasRefused = true;
             }
 
             _documents[entry.Key] = values;
             foreach (var value in values) settings[value.Name] = value.Value;
         }
 
+        HasRefusedDocument = hasRefused;
         return settings;
     }
 

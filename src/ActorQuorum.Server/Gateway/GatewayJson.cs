@@ -1,7 +1,7 @@
 using System.Text;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Http;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
@@ -25,7 +25,7 @@ internal static class GatewayJson
         json = Base64Spelling.Normalize(json, type);
         var values = json.Length > LargeValues.MinBytes ? new LargeValues() : null;
         if (values is not null) json = values.Extract(json);
-        using var memory = HttpBody.ReserveWork(JsonParserMemory.Estimate(json), budget);
+        using var memory = RequestMemory.ReserveWork(JsonParserMemory.Estimate(json), budget);
         var text = json.Trim(" \t\r\n"u8).IsEmpty ? "{}" : Encoding.UTF8.GetString(json);
         try
         {

@@ -1,27 +1,29 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Dashboard.Wire;
 using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Etcd.Wire.V3Lock;
+using ActorQuorum.Server.Handling;
+using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Grpc.Core;
-using Grpc.Core.Interceptors;
 
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>Calls a service method within this process. A unary method reads one request and writes one answer.</summary>
-internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServerStreamWriter<IMessage> answers, ServerCallContext context);
+internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServerStreamWriter<IMessage> answers, ClientCall context);
 
 internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync, MethodTally Tally)
 {
     public bool IsStream => Descriptor.IsClientStreaming || Descriptor.IsServerStreaming;
 }
 
-/// <summary>Binds the methods of all services for the JSON gateway. Calls pass through the same interceptor as gRPC calls.</summary>
-internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBase
+/// <summary>Binds the methods of all services for the JSON gateway. Calls pass through the same handler as gRPC calls.</summary>
+internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
 {
     private static readonly Dictionary<string, MethodDescriptor> s_descriptors =
         new[] { ServicesReflection.Descriptor, V3LockReflection.Descriptor, V3ElectionReflection.Descriptor, OverviewReflection.Descriptor }
@@ -38,7 +40,7 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
         Add(method, async (requests, answers, context) =>
         {
             var request = await requests.MoveNext(context.CancellationToken) ? requests.Current : throw MissingRequest();
-            var answer = await interceptor.UnaryServerHandler(Convert(request, method.RequestMarshaller), context, handler!);
+            var answer = await calls.HandleAsync(Convert(request, method.RequestMarshaller), context, handler!);
             await answers.WriteAsync(Convert(answer, method));
         });
 
@@ -47,15 +49,15 @@ internal sealed class GatewayMethods(Interceptor interceptor) : ServiceBinderBas
         Add(method, async (requests, answers, context) =>
         {
             var request = await requests.MoveNext(context.CancellationToken) ? requests.Current : throw MissingRequest();
-            await interceptor.ServerStreamingServerHandler(
+            await calls.HandleAsync(
                 Convert(request, method.RequestMarshaller), new ResponseWriter<TRequest, TResponse>(answers, method), context, handler!);
         });
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Add(method, (requests, answers, context) => interceptor.DuplexStreamingServerHandler(
-            new RequestReader<TRequest>(requests, method.RequestMarshaller), new ResponseWriter<TRequest, TResponse>(answers, method),
-            context, handler!));
+        Add(method, (requests, answers, context) => calls.HandleAsync(
+            new CancellableRequests<TRequest>(new RequestReader<TRequest>(requests, method.RequestMarshaller)),
+            new ResponseWriter<TRequest, TResponse>(answers, method), context, handler!));
 
     private static RpcException MissingRequest() => new(new Status(StatusCode.InvalidArgument, "EOF"));
 

@@ -70,7 +70,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
     public async Task CompleteAsync()
     {
         if (Chunks?.Complete() == true && !response.HttpContext.RequestAborted.IsCancellationRequested)
-            await clients.WriteAsync(response.HttpContext, rest: default);
+            await clients.WriteAsync(HttpCall.Of(response.HttpContext), rest: default);
     }
 
     private async Task WriteAsync(ReadOnlyMemory<byte> line, MemoryReservation? memory = null)
@@ -81,8 +81,8 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         }
 
         Chunks?.Begin(line.Length);
-        if (!await clients.WriteAsync(response.HttpContext, line, memory) || Chunks is null) return;
+        if (!await clients.WriteAsync(HttpCall.Of(response.HttpContext), line, memory) || Chunks is null) return;
         Chunks.End();
-        await clients.WriteAsync(response.HttpContext, rest: default);
+        await clients.WriteAsync(HttpCall.Of(response.HttpContext), rest: default);
     }
 }

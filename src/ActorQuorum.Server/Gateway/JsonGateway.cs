@@ -74,12 +74,12 @@ internal sealed class JsonGateway(
             return await FailAsync(context, new Status(StatusCode.InvalidArgument, $"invalid grpc-timeout: {header}"));
         }
 
-        if (leader.ShouldReject(context.Request))
+        if (leader.ShouldReject(HttpCall.Of(context)))
         {
             return await FailAsync(context, ErrorTable.NoLeader);
         }
 
-        using var memory = method.IsStream ? streams.TryOpen(context)
+        using var memory = method.IsStream ? streams.TryOpen(HttpCall.Of(context))
             : budget.TryTake(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
             : null;
         return await (memory is null ? FailAsync(context, ErrorTable.TooManyRequests) : CallAsync(context, path, method, timeout));
@@ -87,20 +87,21 @@ internal sealed class JsonGateway(
 
     private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method, TimeSpan timeout)
     {
-        await using var supervision = method.IsStream ? leader.Supervise(context) : null;
+        var call = HttpCall.Of(context);
+        await using var supervision = method.IsStream ? leader.Supervise(call) : null;
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         cancellation.CancelAfter(timeout);
         var deadline = timeout == Timeout.InfiniteTimeSpan ? DateTime.MaxValue : DateTime.UtcNow + timeout;
-        var call = new GatewayCallContext(context, path, deadline, cancellation.Token);
+        call.Begin(path, deadline, cancellation.Token).IsJson = true;
         return method.IsStream ? await StreamAsync(context, method, call) : await CallAsync(context, method, call);
     }
 
-    private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method, GatewayCallContext call)
+    private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method, ClientCall call)
     {
-        var exchange = new SingleExchange(context, method.Tally);
+        var exchange = new SingleExchange(call, method.Tally);
         var (code, reply) = await AnswerAsync(context, method, call, exchange);
         reply.WriteHeaders(context.Response);
-        if (code != StatusCode.OK || exchange.Rest.IsEmpty) await clients.WriteAsync(context, reply.Body);
+        if (code != StatusCode.OK || exchange.Rest.IsEmpty) await clients.WriteAsync(call, reply.Body);
         else await WriteLongAsync(context, exchange.Answer!, exchange.Rest);
         return code;
     }
@@ -115,12 +116,12 @@ internal sealed class JsonGateway(
         {
             json.Write(rest.Span, ref offset, body, SlowClientGuard.PieceBytes);
             if (offset == rest.Length) json.End(body);
-            if (!await clients.WriteAsync(context, rest: default)) return;
+            if (!await clients.WriteAsync(HttpCall.Of(context), rest: default)) return;
         }
     }
 
     private async Task<(StatusCode Code, HttpReply Reply)> AnswerAsync(
-        HttpContext context, GatewayMethod method, GatewayCallContext call, SingleExchange exchange)
+        HttpContext context, GatewayMethod method, ClientCall call, SingleExchange exchange)
     {
         using var body = new HttpBody(messageLimitBytes * JsonBytesPerByte, budget, time);
         try
@@ -128,7 +129,7 @@ internal sealed class JsonGateway(
             exchange.Current = await ReadAsync(context, body, method, call.CancellationToken);
 
             // On a busy machine, the timer can be late.
-            if (DateTime.UtcNow >= call.Deadline) throw ErrorTable.DeadlineExceeded.ToException();
+            if (DateTime.UtcNow >= call.Deadline) throw ErrorTable.JsonDeadlineExceeded.ToException();
             await method.CallAsync(exchange, exchange, call);
             return (StatusCode.OK, ToReply(exchange.Answer!));
         }
@@ -144,7 +145,7 @@ internal sealed class JsonGateway(
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
-            return (StatusCode.DeadlineExceeded, HttpReply.Failure(ErrorTable.DeadlineExceeded));
+            return (StatusCode.DeadlineExceeded, HttpReply.Failure(ErrorTable.JsonDeadlineExceeded));
         }
         finally
         {
@@ -153,7 +154,7 @@ internal sealed class JsonGateway(
         }
     }
 
-    private async Task<StatusCode> StreamAsync(HttpContext context, GatewayMethod method, GatewayCallContext call)
+    private async Task<StatusCode> StreamAsync(HttpContext context, GatewayMethod method, ClientCall call)
     {
         // A client can leave a stream open without sending anything.
         if (context.Features.Get<IHttpMinRequestBodyDataRateFeature>() is { } rate)
@@ -162,8 +163,7 @@ internal sealed class JsonGateway(
         }
 
         var answers = new GatewayResponseWriter(context.Response, clients, budget, method.Tally);
-        call.RecordSent = method.Tally.RecordSent;
-        call.Chunks = answers.Chunks;
+        call.JsonStream = new(method.Tally.RecordSent, answers.Chunks);
         try
         {
             using var requests =
@@ -233,7 +233,7 @@ internal sealed class JsonGateway(
         return status.StatusCode;
     }
 
-    private sealed class SingleExchange(HttpContext context, MethodTally tally)
+    private sealed class SingleExchange(ClientCall call, MethodTally tally)
         : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
     {
         private bool _isRead;
@@ -256,7 +256,7 @@ internal sealed class JsonGateway(
 
         public Task WriteAsync(IMessage message)
         {
-            (Answer, Rest) = (message, context.Features.Get<LongAnswer>()?.Rest ?? default);
+            (Answer, Rest) = (message, call.LongAnswer ?? default);
             tally.RecordSent(message.CalculateSize() + Rest.Length);
             return Task.CompletedTask;
         }

@@ -4,7 +4,6 @@ using System.Diagnostics;
 using System.IO.Pipelines;
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Etcd;
@@ -13,7 +12,6 @@ using ActorQuorum.Server.Metrics;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Server.Grpc;
 
@@ -23,8 +21,7 @@ namespace ActorQuorum.Server.Grpc;
 /// Clients and metrics must not be able to tell the two paths apart.
 /// </summary>
 internal sealed class DirectCalls(
-    KeyValueService keys, GrpcMiddleware general, CallDrain drain, StartupGate startup, LeaderRequirement leader, AdminAddress? admin,
-    MemoryBudget budget, SlowClientGuard clients, ServerInstruments instruments, ILogger log)
+    NodeServices node, GrpcMiddleware general, CallDrain drain, AdminAddress? admin, MemoryBudget budget, ServerInstruments instruments)
 {
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
@@ -34,13 +31,14 @@ internal sealed class DirectCalls(
     {
         var (startedAt, body, aborted) = (Stopwatch.GetTimestamp(), context.Request.BodyReader, context.RequestAborted);
         var (isDirect, takenBytes, code) = (true, 0, StatusCode.Internal);
+        var call = HttpCall.Of(context);
         CancellationTokenSource? deadline = null;
         drain.BeginShortCall(context);
         instruments.RecordStart(route.Tally);
         try
         {
             var isComplete = false;
-            if (!IsOrdinary(context, out var timeout)
+            if (!IsOrdinary(call, out var timeout)
                 || TryTake(body, await body.ReadAsync(aborted), ref takenBytes, out isComplete) is not { } message)
             {
                 isDirect = false;
@@ -55,27 +53,28 @@ internal sealed class DirectCalls(
             }
 
             var cancellationToken = deadline?.Token ?? aborted;
+            call.Begin(route.Method.FullName, DateTime.MaxValue, cancellationToken);
             if (!isComplete) ExpectEnd(body, await body.ReadAsync(cancellationToken));
 
             // On a busy machine, the timer can be late.
             if (deadline is not null) GetTimeLeft(timeout, startedAt);
             route.Tally.RecordReceived(message.Length - Command.PrefixBytes);
 
-            var request = keys.Prepare(route.StoreKind!.Value, message, context, isJson: false);
-            var sending = keys.SendAsync(request, cancellationToken);
+            var request = node.Keys.Prepare(route.StoreKind!.Value, message, call);
+            var sending = node.Keys.SendAsync(request, cancellationToken);
 
             // The node does not interrupt a query that is running.
             var result = await (deadline is null || request.Read is null ? sending : new(sending.AsTask().WaitAsync(cancellationToken)));
 
             // The answer to most writes is only a header.
             var isBare = result is { IsSuccess: true, Payload.IsEmpty: true };
-            var answer = isBare ? s_bare : await keys.AnswerAsync(request, result, context, cancellationToken);
+            var answer = isBare ? s_bare : await node.Keys.AnswerAsync(request, result, call, cancellationToken);
 
             // Kestrel would buffer and copy what is written before the start.
             context.Response.ContentType = GrpcMiddleware.ContentType;
             await context.Response.StartAsync(CancellationToken.None);
-            route.Tally.RecordSent(Write(isBare ? keys.CreateHeader(result) : answer.Header, answer, context));
-            if (answer.WrittenBytes < answer.Payload.Length) await clients.WriteAsync(context, answer.Payload[answer.WrittenBytes..]);
+            route.Tally.RecordSent(Write(isBare ? node.Keys.CreateHeader(result) : answer.Header, answer, context));
+            if (answer.WrittenBytes < answer.Payload.Length) await node.Clients.WriteAsync(call, answer.Payload[answer.WrittenBytes..]);
             code = StatusCode.OK;
         }
         catch (Exception error) when (isDirect && error.IsClientDisconnect(context))
@@ -85,7 +84,7 @@ internal sealed class DirectCalls(
         }
         catch (Exception error) when (isDirect && !context.Response.HasStarted)
         {
-            var refusal = error as RpcException ?? ToStatus(error, route, deadline, aborted).ToException(error);
+            var refusal = node.Errors.ToRefusal(error, call);
             GrpcMiddleware.Refuse(context.Response, refusal.Status, refusal.Trailers);
             code = refusal.StatusCode;
         }
@@ -100,7 +99,7 @@ internal sealed class DirectCalls(
 
     /// <exception cref="RpcException">The deadline has passed.</exception>
     private static TimeSpan GetTimeLeft(TimeSpan timeout, long startedAt) =>
-        timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : throw GrpcTimeout.Exceeded.ToException();
+        timeout - Stopwatch.GetElapsedTime(startedAt) is { Ticks: > 0 } left ? left : throw ErrorTable.DeadlineExceeded.ToException();
 
     private static void ExpectEnd(PipeReader body, in ReadResult read)
     {
@@ -124,14 +123,14 @@ internal sealed class DirectCalls(
     }
 
     /// <summary>A host that traces its requests has an activity, to which Grpc.AspNetCore adds its tags.</summary>
-    private bool IsOrdinary(HttpContext context, out TimeSpan timeout)
+    private bool IsOrdinary(HttpCall call, out TimeSpan timeout)
     {
         timeout = default;
-        var headers = context.Request.Headers;
+        var headers = call.Http.Request.Headers;
         return headers.ContentType == GrpcMiddleware.ContentType && Activity.Current is null
             && (headers.GrpcTimeout.Count == 0 || (GrpcTimeout.TryParse(headers.GrpcTimeout!, out timeout) && timeout > TimeSpan.Zero))
-            && !startup.IsStarting && startup.Progress is null && !leader.ShouldReject(context.Request)
-            && admin?.IsUsedBy(context.Connection) != true;
+            && !node.Startup.IsStarting && node.Startup.Progress is null && !node.Leader.ShouldReject(call)
+            && admin?.IsUsedBy(call.Http.Connection) != true;
     }
 
     /// <summary>Consumes the bytes if they are exactly one small, uncompressed message, for which the budget has room.</summary>
@@ -151,14 +150,5 @@ internal sealed class DirectCalls(
         var message = KeyValueBase.CopyRequest(bytes.Slice(PrefixBytes));
         body.AdvanceTo(bytes.End);
         return message;
-    }
-
-    private Status ToStatus(Exception error, GrpcRoute route, CancellationTokenSource? deadline, CancellationToken aborted)
-    {
-        if (error is QuorumException refusal) return ErrorTable.ToStatus(refusal.Error);
-        if (aborted.IsCancellationRequested) return ErrorTable.Cancelled;
-        if (deadline is { IsCancellationRequested: true }) return GrpcTimeout.Exceeded;
-        log.LogError(error, "{Method} failed with an internal error", route.Method.FullName);
-        return ErrorTable.InternalError;
     }
 }

@@ -2,8 +2,6 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Auth;
-using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
@@ -14,18 +12,15 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
-internal sealed class GrpcMiddleware(
-    LeaderRequirement leader, RequestLimits limits, MemoryBudget budget, StreamBudgets streams, SlowClientGuard clients,
-    ServerInstruments instruments, StartupGate startup)
+internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, MemoryBudget budget, ServerInstruments instruments)
 {
     public const string ContentType = "application/grpc";
     private const string StatusHeader = "grpc-status";
 
     private const string MessageHeader = "grpc-message";
 
-    // gRPC's message for an unhandled exception. The interceptor catches all exceptions from the services, so this message can only
-    // mean that the request could not be parsed.
-    private const string UnhandledMessage = "Exception was thrown by handler.";
+    /// <summary>The status that Grpc.AspNetCore sends after an exception.</summary>
+    private const string Unknown = "2";
 
     public static bool IsGrpc(HttpRequest request) =>
         HttpProtocol.IsHttp2(request.Protocol) && request.ContentType?.StartsWith(ContentType, StringComparison.OrdinalIgnoreCase) == true;
@@ -55,6 +50,7 @@ internal sealed class GrpcMiddleware(
     /// <summary>Handles a call whose start is already counted.</summary>
     public async Task ContinueAsync(HttpContext context, GrpcRoute route, long startedAt)
     {
+        var call = HttpCall.Of(context);
         var isUnary = route.Method.Type == MethodType.Unary;
         MemoryReservation? stream = null;
         var takenBytes = 0;
@@ -62,8 +58,8 @@ internal sealed class GrpcMiddleware(
         try
         {
             var refusal = Status.DefaultSuccess;
-            var isStarting = startup.IsStarting;
-            if (!isStarting && leader.ShouldReject(context.Request))
+            var isStarting = node.Startup.IsStarting;
+            if (!isStarting && node.Leader.ShouldReject(call))
             {
                 refusal = ErrorTable.NoLeader;
             }
@@ -78,14 +74,14 @@ internal sealed class GrpcMiddleware(
             }
             else
             {
-                stream = streams.TryOpen(context);
+                stream = node.Streams.TryOpen(call);
                 refusal = stream is null ? ErrorTable.TooManyRequests : Status.DefaultSuccess;
             }
 
             if ((!isUnary || route.IsLogin) && refusal.Equals(ErrorTable.TooManyRequests)) refusal = ErrorTable.TryAgain(refusal);
-            if (isStarting && refusal.StatusCode == StatusCode.OK) refusal = await WaitForStartAsync(context, route);
+            if (isStarting && refusal.StatusCode == StatusCode.OK) refusal = await node.Handler.WaitForStartAsync(call, route.Method);
             if (refusal.StatusCode == StatusCode.OK && !GrpcTimeout.TryReduce(context.Request.Headers, startedAt))
-                refusal = GrpcTimeout.Exceeded;
+                refusal = ErrorTable.DeadlineExceeded;
             if (refusal.StatusCode != StatusCode.OK)
             {
                 Refuse(context.Response, refusal);
@@ -93,18 +89,16 @@ internal sealed class GrpcMiddleware(
             else if (isUnary)
             {
                 await route.HandleAsync(context);
-                if (context.Features.Get<LongAnswer>() is { } answer)
-                {
-                    await clients.WriteAsync(context, answer.Rest);
-                }
+                if (call.LongAnswer is { } rest) await node.Clients.WriteAsync(call, rest);
             }
             else
             {
-                await using var supervision = leader.Supervise(context);
+                await using var supervision = node.Leader.Supervise(call);
                 await route.HandleAsync(context);
             }
 
-            if (!context.Response.HasStarted && context.Response.Headers[MessageHeader] == UnhandledMessage)
+            // The handler gives each error a status. So an unknown one before the handler means that the request could not be parsed.
+            if (!call.HasBegun && !context.Response.HasStarted && context.Response.Headers[StatusHeader] == Unknown)
             {
                 // A reset also fails the parser. In that case, this read throws.
                 var body = context.Request.BodyReader;
@@ -125,15 +119,6 @@ internal sealed class GrpcMiddleware(
             stream?.Dispose();
             instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, !isUnary);
         }
-    }
-
-    /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
-    private async Task<Status> WaitForStartAsync(HttpContext context, GrpcRoute route)
-    {
-        if (leader.ShouldReject(context.Request) || (startup.IsReplaying && CallAccess.IsDataCall(route.Method.FullName)))
-            await startup.WaitAsync(context.RequestAborted);
-        if (!leader.ShouldReject(context.Request)) return Status.DefaultSuccess;
-        return route.Method.Type == MethodType.Unary && !route.IsLogin ? ErrorTable.NoLeader : EarlyRefusals.Starting;
     }
 
     /// <summary>gRPC allows only printable ASCII in a message. Other bytes, and the percent sign, are percent-encoded.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Metrics;
 using Grpc.AspNetCore.Server;
@@ -12,7 +13,7 @@ namespace ActorQuorum.Server.Grpc;
 /// <summary>A gRPC method and the handler that Grpc.AspNetCore built for it.</summary>
 internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, MethodTally Tally)
 {
-    public bool IsLogin { get; } = Method.FullName == "/etcdserverpb.Auth/Authenticate";
+    public bool IsLogin { get; } = CallAccess.IsLogin(Method);
 
     /// <summary>The kind of request, if the method belongs to the KV service.</summary>
     public CommandKind? StoreKind { get; } = KeyValueBase.GetKind(Method);

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.IO.Pipelines;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Buffers;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Http;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -68,7 +69,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         {
             if (bytes.FirstSpan[0] == 0) return (0, Status.DefaultSuccess);
             var sizeBytes = new LimitedGzip(messageLimitBytes).Measure(bytes.Slice(FrameHeaderBytes));
-            return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, HttpBody.GetRefusal(sizeBytes, budget));
+            return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, RequestMemory.GetRefusal(sizeBytes, budget));
         }
         catch (RpcException refusal)
         {
@@ -141,6 +142,6 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
             return (0, new Status(
                 StatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {messageLimitBytes})"));
         var sizeBytes = (int)length + MemoryBudget.CallBytes;
-        return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, HttpBody.GetRefusal(sizeBytes, budget));
+        return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, RequestMemory.GetRefusal(sizeBytes, budget));
     }
 }

@@ -1,3 +1,6 @@
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Handling;
+using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
@@ -5,34 +8,35 @@ using Microsoft.AspNetCore.Routing;
 
 namespace ActorQuorum.Server.Grpc;
 
-/// <summary>
-/// Registers a service's methods with gRPC. The interceptor is called directly, because gRPC's interceptor pipeline adds two async
-/// methods to every call.
-/// </summary>
-internal sealed class ServiceMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, CallInterceptor interceptor)
+/// <summary>Registers a service's methods with gRPC, and passes their calls to the handler.</summary>
+internal sealed class ServiceMethods<TService>(TService service, Action<ServiceBinderBase, TService> bind, CallHandler calls)
     : IServiceMethodProvider<TService>
     where TService : class
 {
-    public void OnServiceMethodDiscovery(ServiceMethodProviderContext<TService> context) => bind(new Binder(context, interceptor), service);
+    public void OnServiceMethodDiscovery(ServiceMethodProviderContext<TService> context) => bind(new Binder(context, calls), service);
 
-    private sealed class Binder(ServiceMethodProviderContext<TService> context, CallInterceptor interceptor) : ServiceBinderBase
+    private sealed class Binder(ServiceMethodProviderContext<TService> context, CallHandler calls) : ServiceBinderBase
     {
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
             context.AddUnaryMethod(
-                Measure(method, out var metadata), metadata, (_, request, call) => interceptor.UnaryServerHandler(request, call, handler!));
+                Measure(method, out var metadata), metadata, (_, request, call) => calls.HandleAsync(request, Begin(call), handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddServerStreamingMethod(
                 Measure(method, out var metadata), metadata,
-                (_, request, answers, call) => interceptor.ServerStreamingServerHandler(request, answers, call, handler!));
+                (_, request, answers, call) => calls.HandleAsync(request, answers, Begin(call), handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddDuplexStreamingMethod(
                 Measure(method, out var metadata), metadata,
-                (_, requests, answers, call) => interceptor.DuplexStreamingServerHandler(requests, answers, call, handler!));
+                (_, requests, answers, call) =>
+                    calls.HandleAsync(new CancellableRequests<TRequest>(requests), answers, Begin(call), handler!));
+
+        private static ClientCall Begin(ServerCallContext grpc) =>
+            HttpCall.Of(grpc.GetHttpContext()).Begin(grpc.Method, grpc.Deadline, grpc.CancellationToken);
 
         private static Method<TRequest, TResponse> Measure<TRequest, TResponse>(Method<TRequest, TResponse> method, out object[] metadata)
         {

@@ -12,8 +12,11 @@ internal sealed class AdminAddress(ListenOptions listenOptions)
 {
     public IPEndPoint EndPoint => listenOptions.IPEndPoint!;
 
-    public bool IsUsedBy(ConnectionInfo connection) =>
-        connection.LocalPort == EndPoint.Port
-        && (EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any)
-            || EndPoint.Address.Equals(connection.LocalIpAddress));
+    public bool IsUsedBy(ConnectionInfo connection) => Matches(connection.LocalIpAddress, connection.LocalPort);
+
+    public bool Matches(IPEndPoint? local) => local is not null && Matches(local.Address, local.Port);
+
+    private bool Matches(IPAddress? address, int port) =>
+        port == EndPoint.Port
+        && (EndPoint.Address.Equals(IPAddress.Any) || EndPoint.Address.Equals(IPAddress.IPv6Any) || EndPoint.Address.Equals(address));
 }

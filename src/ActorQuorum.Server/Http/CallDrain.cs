@@ -39,6 +39,8 @@ internal sealed class CallDrain : IDisposable
     /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
     public Task Begun => _begun.Task;
 
+    public CancellationToken LongCallsEnd => _endingToken;
+
     public bool IsEndingLongCalls => _endingToken.IsCancellationRequested;
 
     public void Begin()

@@ -1,7 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Calls;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Http;
@@ -21,21 +21,6 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
     private int _filledBytes;
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, _filledBytes);
-
-    /// <summary>Returns why there was no memory for a request. The error is final if the request can never fit.</summary>
-    public static Status GetRefusal(long sizeBytes, MemoryBudget budget) =>
-        sizeBytes <= Math.Max(budget.MaxRequestBytes, MemoryBudget.SmallBytes) ? ErrorTable.TooManyRequests : new(
-            StatusCode.InvalidArgument,
-            $"actorquorum: the request needs {sizeBytes} bytes, but this member has memory for {budget.MaxRequestBytes}; "
-            + "send less at a time, or raise limits.client-memory and the memory of the process");
-
-    /// <summary>Reserves the memory for parsing or checking a request. Returns null if it is too little to count.</summary>
-    /// <exception cref="RpcException">There is not enough memory.</exception>
-    public static MemoryReservation? ReserveWork(long sizeBytes, MemoryBudget budget)
-    {
-        if (sizeBytes <= MemoryBudget.SmallBytes) return null;
-        return budget.TryTakeRequest(sizeBytes) ? new(budget, sizeBytes) : throw GetRefusal(sizeBytes, budget).ToException();
-    }
 
     public async ValueTask<Status> ReadAsync(PipeReader reader, long? declaredBytes, CancellationToken cancellationToken)
     {
@@ -67,7 +52,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
     {
         var sizeBytes = Bytes.Count((byte)'{') * ObjectBytes;
         if (sizeBytes <= SmallBytes) return Status.DefaultSuccess;
-        if (!budget.TryTakeRequest(sizeBytes)) return GetRefusal(_bytes.Length + sizeBytes + MemoryBudget.CallBytes, budget);
+        if (!budget.TryTakeRequest(sizeBytes)) return RequestMemory.GetRefusal(_bytes.Length + sizeBytes + MemoryBudget.CallBytes, budget);
         _objects = new(budget, sizeBytes);
         return Status.DefaultSuccess;
     }
@@ -121,7 +106,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         var size = (int)Math.Min(limitBytes, Math.Max(requiredBytes, Math.Max(SmallBytes, 2L * _filledBytes)));
         if (!budget.TryTakeRequest(size))
         {
-            return GetRefusal(requiredBytes + MemoryBudget.CallBytes, budget);
+            return RequestMemory.GetRefusal(requiredBytes + MemoryBudget.CallBytes, budget);
         }
 
         Array.Resize(ref _bytes, size);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using ActorQuorum.Server.Calls;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Json;
 using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Metrics;
 using Microsoft.AspNetCore.Http;
 
@@ -9,12 +10,6 @@ namespace ActorQuorum.Server.Http;
 /// <summary>etcd's HTTP endpoints for health, version and metrics.</summary>
 internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, AdminAddress? admin)
 {
-    /// <summary>The version of etcd's API, not of ActorQuorum. Clients use it to decide which requests they can send.</summary>
-    public const string ApiVersion = "3.5.13";
-
-    /// <summary>The etcd version that all members support. Its patch number is always zero.</summary>
-    public const string ClusterVersion = "3.5.0";
-
     public static IReadOnlyList<string> Paths { get; } =
     [
         "/health", "/livez", "/readyz", "/version", "/metrics", "/livez/serializable_read", "/readyz/serializable_read",
@@ -93,5 +88,5 @@ internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, Ad
 
     private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.JsonText(
         StatusCodes.Status200OK,
-        $$"""{"etcdserver":"{{ApiVersion}}","etcdcluster":"{{ClusterVersion}}"}"""));
+        $$"""{"etcdserver":"{{EtcdVersion.Api}}","etcdcluster":"{{EtcdVersion.Cluster}}"}"""));
 }

@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Http;

@@ -7,7 +7,6 @@ using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
@@ -74,7 +73,8 @@ internal sealed class PortListener : IDisposable
     }
 
     /// <exception cref="IOException">An address is in use or not on this machine.</exception>
-    public async Task StartAsync(IHttpApplication<HttpContext> application, CancellationToken cancellationToken)
+    public async Task StartAsync<TContext>(IHttpApplication<TContext> application, CancellationToken cancellationToken)
+        where TContext : notnull
     {
         if (_addresses.Count == 0) return;
         _options.Listen(new Http1EndPoint(), listen =>

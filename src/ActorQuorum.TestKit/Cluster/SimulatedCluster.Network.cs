@@ -16,7 +16,7 @@ public sealed partial class SimulatedCluster
             throw new ArgumentException($"no node or program is named '{name}': use {string.Join(", ", Names)}", nameof(sides));
         TraceFault($"partition {string.Join(" | ", sides.Select(side => string.Join(' ', side)))}");
         Network.Partition([.. GetLinksBetween(sides)]);
-        foreach (var program in _programs) program.Reach.Partition(sides);
+        foreach (var program in _programs) program.Link.Partition(program.Name, sides);
     }
 
     /// <summary>Disconnects a node from all other nodes. Programs still reach it.</summary>
@@ -85,7 +85,7 @@ public sealed partial class SimulatedCluster
     {
         TraceFault($"heal");
         Network.Heal();
-        foreach (var program in _programs) program.Reach.Heal();
+        foreach (var program in _programs) program.Link.Heal();
     }
 
     /// <summary>Cuts the links between the sides in addition to all earlier cuts, because random faults overlap.</summary>

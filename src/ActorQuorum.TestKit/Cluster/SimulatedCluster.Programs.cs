@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Cluster.Programs;
 
 namespace ActorQuorum.TestKit.Cluster;
@@ -8,6 +9,8 @@ public sealed partial class SimulatedCluster
 {
     private readonly List<SimulatedProgram> _programs = [];
     private ProgramHost? _programHost;
+
+    internal SimulatedServers Servers => field ??= new(this);
 
     private ProgramHost ProgramHost => _programHost ??= new(this) { HasUserCode = true };
 
@@ -64,7 +67,7 @@ public sealed partial class SimulatedCluster
     public void Isolate(SimulatedProgram program)
     {
         BeginFault(program, "isolate");
-        program.Reach.Isolate();
+        program.Link.Isolate();
     }
 
     /// <summary>Suspends a program, like a long garbage collection. Its timers, answers and renewals wait until it resumes.</summary>
@@ -75,6 +78,13 @@ public sealed partial class SimulatedCluster
         CheckDuration(duration);
         BeginFault(program, "pause", FormattableString.Invariant($" for {duration.TotalMilliseconds:F0} ms"));
         program.Process.Pause(duration);
+    }
+
+    /// <summary>Blocks a program's thread pool. Its leases are still renewed, and their loss is still signalled.</summary>
+    internal void BlockPool(SimulatedProgram program, TimeSpan duration)
+    {
+        BeginFault(program, "block the pool of", FormattableString.Invariant($" for {duration.TotalMilliseconds:F0} ms"));
+        program.Process.BlockPool(duration);
     }
 
     /// <summary>Terminates a program, like kill -9. No <c>finally</c> block runs, and its locks stay until their lease expires.</summary>

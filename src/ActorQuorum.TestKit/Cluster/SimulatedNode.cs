@@ -189,6 +189,8 @@ public sealed partial class SimulatedNode
     /// <summary>The last index on disk, in the log or in a snapshot. With in-memory storage, applied entries count as well.</summary>
     internal long DurableIndex => Math.Max(RecordedLog?.LastIndex ?? 0, IsDurable ? SnapshotIndex : AppliedIndex);
 
+    internal NodeOptions Options => _options;
+
     internal TimeSpan ElectionTimeout => _options.Election.Timeout;
 
     /// <summary>The node's actors, or null if it is not running.</summary>

@@ -87,7 +87,7 @@ internal sealed class ClusterSet
     /// <summary>One process, with its connections to the clusters.</summary>
     internal sealed class JournalProgram(ClusterSet clusters, ProgramProcess program)
     {
-        private readonly Dictionary<(int Cluster, SimulatedNode? Node), SimulatedGateway> _gateways = [];
+        private readonly Dictionary<(int Cluster, SimulatedNode? Node), IStoreGateway> _gateways = [];
 
         public ProgramProcess Process => program;
 
@@ -104,20 +104,18 @@ internal sealed class ClusterSet
             return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { ToleratesEmptyFirst = isTolerant };
         }
 
-        private SimulatedGateway Connect(int wanted)
+        private IStoreGateway Connect(int wanted)
         {
             var cluster = (wanted + Swap) % clusters.All.Length;
             var node = clusters._restored.GetValueOrDefault(cluster);
             if (!_gateways.TryGetValue((cluster, node), out var gateway))
-                gateway = _gateways[(cluster, node)] = new(clusters.Programs.Host, program.Process.Clock, node, clusters.All[cluster]);
+                gateway = _gateways[(cluster, node)] = clusters.Programs.Connect(program, clusters.All[cluster], node).Gateway;
             return gateway;
         }
     }
 
-    private sealed class Endpoint(Func<SimulatedGateway> connect) : IStoreGateway
+    private sealed class Endpoint(Func<IStoreGateway> connect) : IStoreGateway
     {
-        public ulong ClusterId => connect().ClusterId;
-
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
             connect().ProposeAsync(command, cancellationToken);
 

@@ -6,12 +6,13 @@ using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Programs;
 using Google.Protobuf;
 
 namespace ActorQuorum.TestKit.Pressure;
 
-/// <summary>Sends the operations of one writer to a simulated cluster, as the server and the journal would.</summary>
-internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gateway)
+/// <summary>Sends the operations of one writer to a simulated cluster.</summary>
+internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
 {
     /// <summary>About what the index needs for a key, besides the key itself.</summary>
     private const int KeyOverheadBytes = 150;
@@ -22,7 +23,7 @@ internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gatewa
     private static readonly PersistenceKeys s_journal = new("pressure");
     private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1);
 
-    private readonly QuorumStore _store = new(gateway);
+    private readonly QuorumStore _store = client.Store;
     private readonly Dictionary<string, long> _highest = [];
     private readonly HashSet<long> _heldLeases = [];
 
@@ -36,7 +37,7 @@ internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gatewa
         _ => 0,
     };
 
-    /// <summary>Makes one attempt.</summary>
+    /// <summary>Makes one call of the client.</summary>
     /// <exception cref="QuorumException">The operation was refused, or its outcome is unknown.</exception>
     public async Task SendAsync(LoadOperation operation)
     {
@@ -72,8 +73,6 @@ internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gatewa
         PutRequest => Command.Encode(CommandKind.Put, request),
         DeleteRangeRequest => Command.Encode(CommandKind.DeleteRange, request),
         CompactionRequest => Command.Encode(CommandKind.Compact, request),
-        TxnRequest { Success.Count: > TxnFields.OperationLimit } =>
-            Command.Encode(CommandKind.Txn, [.. TxnFields.WideMark, .. request.ToByteArray()], default),
         TxnRequest => Command.Encode(CommandKind.Txn, request),
         LeaseGrantRequest grant => LeaseRequests.Grant(grant.ID, grant.TTL),
         LeaseRevokeRequest revoke => LeaseRequests.Revoke(revoke.ID),
@@ -82,7 +81,7 @@ internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gatewa
 
     private async Task ProposeAsync(IMessage request)
     {
-        var result = await gateway.ProposeAsync(Encode(request), default);
+        var result = await client.Client.Gateway.ProposeAsync(Encode(request), default);
 
         // The alarm can enter the log just before a command.
         if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
@@ -101,7 +100,7 @@ internal sealed class LoadSender(ProgramProcess program, SimulatedGateway gatewa
         {
             try
             {
-                await gateway.QueryAsync(LeaseRequests.KeepAlive(id), Consistency.Serializable, default);
+                await client.Client.Gateway.QueryAsync(LeaseRequests.KeepAlive(id), Consistency.Serializable, default);
             }
             catch (QuorumException)
             {

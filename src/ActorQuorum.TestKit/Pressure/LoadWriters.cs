@@ -37,10 +37,10 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
     {
         foreach (var (writer, _) in context.Shape.Writers.Index())
         {
-            context.Programs.Start($"writer {writer}", (program, gateway) =>
+            context.Programs.Start($"writer {writer}", (program, client) =>
             {
                 var generator = new LoadGenerator(context.Shape, writer);
-                var sender = new LoadSender(program, gateway);
+                var sender = new LoadSender(program, client);
                 _writers.Add((generator, sender, program));
                 Run(program, () => LoadAsync(program, sender, generator));
                 return Task.CompletedTask;

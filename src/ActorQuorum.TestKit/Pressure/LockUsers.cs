@@ -1,5 +1,6 @@
 using ActorQuorum.Locks;
 using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.Pressure;
 
@@ -31,12 +32,12 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
 
     public void StopTaking() => _isStopping = true;
 
-    private static QuorumLocks CreateLocks(ProgramProcess program, SimulatedGateway gateway) =>
-        new(new(gateway), new() { TimeToLive = s_timeToLive, Holder = program.Name, Time = program.Time });
+    private static QuorumLocks CreateLocks(ProgramProcess program, ProgramClient client) =>
+        new(client.Store, new() { TimeToLive = s_timeToLive, Holder = program.Name, Time = program.Time });
 
-    private async Task HoldAsync(ProgramProcess program, SimulatedGateway gateway)
+    private async Task HoldAsync(ProgramProcess program, ProgramClient client)
     {
-        await using var locks = CreateLocks(program, gateway);
+        await using var locks = CreateLocks(program, client);
         await using var held = await locks.AcquireAsync("held");
         IsHolding = true;
         while (held.IsHeld) await Task.Delay(s_pause, program.Time);
@@ -44,13 +45,13 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
         if (!IsDisturbed) context.Report("HoldersKeepTheirLeases", $"a holder has lost its lock, although all members are healthy");
     }
 
-    private async Task TakeLocksAsync(ProgramProcess program, SimulatedGateway gateway)
+    private async Task TakeLocksAsync(ProgramProcess program, ProgramClient client)
     {
         IsTaking = true;
         for (var number = 1; !_isStopping; number++)
         {
             var startedAt = context.Now;
-            var failure = await TryTakeAsync(program, gateway, $"taken-{number}");
+            var failure = await TryTakeAsync(program, client, $"taken-{number}");
             var isSpaceShort = context.RefusedAt > startedAt - s_timeToLive;
             if (failure is null) context.Count(PressureEvent.NewLock);
             else if (!IsDisturbed && !isSpaceShort) context.Report("LocksPassABacklog", $"a free lock cannot be taken: {failure}");
@@ -61,9 +62,9 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
     }
 
     /// <summary>Returns null, or why the lock was not taken.</summary>
-    private async Task<string?> TryTakeAsync(ProgramProcess program, SimulatedGateway gateway, string name)
+    private async Task<string?> TryTakeAsync(ProgramProcess program, ProgramClient client, string name)
     {
-        await using var locks = CreateLocks(program, gateway);
+        await using var locks = CreateLocks(program, client);
         using var timeout = new CancellationTokenSource(s_timeToLive, program.Time);
         try
         {

@@ -41,6 +41,7 @@ internal sealed class SimulatedProcess
     private readonly long _node;
     private readonly Func<TimeSpan>? _maxTurnDelay;
     private TimeSpan _pausedUntil;
+    private TimeSpan _blockedUntil;
     private (ActorPath? Actor, TimeSpan Until) _stall;
 
     /// <summary>Starts a process without an actor system.</summary>
@@ -127,6 +128,9 @@ internal sealed class SimulatedProcess
     /// <summary>Suspends the process. Messages and timers are deferred until it resumes. A longer pause stays in force.</summary>
     public void Pause(TimeSpan duration) => _pausedUntil = new(Math.Max(_pausedUntil.Ticks, (_simulation.Now + duration).Ticks));
 
+    /// <summary>Defers the tasks and timers of this process. Unlike a pause, it does not affect the processes inside this one.</summary>
+    public void BlockPool(TimeSpan duration) => _blockedUntil = _simulation.Now + duration;
+
     /// <summary>Lets new work run again. Work that was already deferred still waits, like a timer that fires late.</summary>
     public void EndPause() => _pausedUntil = _simulation.Now;
 
@@ -182,9 +186,10 @@ internal sealed class SimulatedProcess
     private void RunWhenAwake(Action action)
     {
         if (IsStopped) return;
-        if (_simulation.Now < PausedUntil)
+        var until = _blockedUntil > PausedUntil ? _blockedUntil : PausedUntil;
+        if (_simulation.Now < until)
         {
-            _simulation.After(PausedUntil - _simulation.Now, () => RunWhenAwake(action));
+            _simulation.After(until - _simulation.Now, () => RunWhenAwake(action));
             return;
         }
 

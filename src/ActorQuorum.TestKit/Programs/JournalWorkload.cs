@@ -34,7 +34,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         Start("journal writer 1", (program, store) => WriteAsync(program, store, usesTransactions: false));
         Start("journal writer 2", (program, store) => WriteAsync(program, store, hasOlderPlugin));
         foreach (var projection in _projections) Start($"projection {projection.Tag}", (_, store) => ProjectAsync(store, projection));
-        if (!programs.Host.HasOlderRelease) Start("restored journal", (program, _) => ContinueAloneAsync(program));
+        if (!programs.HasOlderRelease) Start("restored journal", (program, _) => ContinueAloneAsync(program));
     }
 
     public void Finish(double withinSeconds)
@@ -54,10 +54,10 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         if (!holds) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
     }
 
-    private void Start(string name, Func<ProgramProcess, QuorumStore, Task> step) => programs.Start(name, async (program, gateway) =>
+    private void Start(string name, Func<ProgramProcess, QuorumStore, Task> step) => programs.Start(name, async (program, client) =>
     {
         _started.Add(program);
-        var store = new RequestQueue().Open(new(gateway), isUrgent: true);
+        var store = new RequestQueue().Open(client.Store, isUrgent: true);
         while (true)
         {
             await program.DelayAsync(s_maxPause);
@@ -169,7 +169,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
     {
         var alone = programs.Cluster.Nodes.Select(node => node.SoloNode).FirstOrDefault(node => node is { IsRunning: true });
         if (alone is null) return;
-        var store = new QuorumStore(new SimulatedGateway(programs.Host, program.Process.Clock, alone));
+        using var client = programs.Connect(program, programs.Cluster, alone);
+        var store = client.Store;
         await KeepWritingAsync(store, s_ids[0]);
         var (queries, offset, id) = (new JournalQueries(store, s_keys, isLive: false), _projections[0].Offset, $"alone {_serial}");
         var write = CreateWrite(id, 0, out var events);

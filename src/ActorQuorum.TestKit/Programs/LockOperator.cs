@@ -9,9 +9,9 @@ internal static class LockOperator
 {
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(12);
 
-    public static void Start(ProgramSet programs, string lockName) => programs.Start("the operator", async (program, gateway) =>
+    public static void Start(ProgramSet programs, string lockName) => programs.Start("the operator", async (program, client) =>
     {
-        var store = new QuorumStore(gateway);
+        var store = client.Store;
         while (true)
         {
             await program.DelayAsync(s_maxPause);

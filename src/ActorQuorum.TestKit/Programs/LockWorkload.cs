@@ -37,27 +37,27 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
             "every lock is released, or its holder has learned of its loss", withinSeconds);
     }
 
-    private async Task RunAsync(ProgramProcess program, SimulatedGateway gateway)
+    private async Task RunAsync(ProgramProcess program, ProgramClient client)
     {
         _running.Add(program);
         var timeToLive = TimeSpan.FromSeconds(MinTtlSeconds + programs.Random.Below(TtlChoices));
         var options = new QuorumLockOptions { TimeToLive = timeToLive, Holder = program.Name, Time = program.Time };
-        await using (var locks = new QuorumLocks(new(gateway), options))
+        await using (var locks = new QuorumLocks(client.Store, options))
         {
-            var second = programs.Random.Below(3) == 0 ? CompeteAsync(program, gateway, locks) : Task.CompletedTask;
-            await Task.WhenAll(CompeteAsync(program, gateway, locks), second);
+            var second = programs.Random.Below(3) == 0 ? CompeteAsync(program, client, locks) : Task.CompletedTask;
+            await Task.WhenAll(CompeteAsync(program, client, locks), second);
         }
 
         _running.Remove(program);
     }
 
-    private async Task CompeteAsync(ProgramProcess program, SimulatedGateway gateway, QuorumLocks locks)
+    private async Task CompeteAsync(ProgramProcess program, ProgramClient client, QuorumLocks locks)
     {
         while (!_isStopping)
         {
             await program.DelayAsync(s_maxPause);
             await using var held = await TryAcquireAsync(program, locks);
-            if (held is not null) await WorkAsync(program, held, programs.MaybeDisturb(program, gateway));
+            if (held is not null) await WorkAsync(program, held, programs.MaybeDisturb(program, client));
         }
     }
 

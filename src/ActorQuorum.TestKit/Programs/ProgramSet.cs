@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using ActorQuorum.Client;
 using ActorQuorum.Core;
+using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
 using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Faults;
@@ -21,11 +24,15 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     private static readonly ImmutableArray<FaultKind> s_faults =
         [FaultKind.Crash, FaultKind.Pause, FaultKind.Partition, FaultKind.Delay, FaultKind.ClockDrift];
 
+    private readonly Entrance _balancer = new(cluster, EntranceKind.Balancer);
+
     public SimulatedCluster Cluster => cluster;
 
     public LocksAreExclusive Locks { get; } = new(cluster.Simulation, cluster.Coverage);
 
-    public ProgramHost Host { get; } = new(cluster) { Random = new(options.Seed ^ 0x10C4_5000), HasOlderRelease = options.Upgrades };
+    public ProgramHost Host { get; } = new(cluster) { Random = new(options.Seed ^ 0x10C4_5000) };
+
+    public bool HasOlderRelease => options.Upgrades;
 
     public SplitMix64 Random => Host.Random;
 
@@ -38,16 +45,20 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// <param name="main">The program's work.</param>
     /// <param name="actors">Returns an additional setup for the program's actor system; null for a program without one.</param>
     public void Start(
-        string name, Func<ProgramProcess, SimulatedGateway, Task> main, Func<SimulatedGateway, DriftingClock, Setup>? actors = null)
+        string name, Func<ProgramProcess, ProgramClient, Task> main, Func<ProgramClient, DriftingClock, Setup>? actors = null)
     {
         var clock = new DriftingClock(cluster.Simulation);
-        var gateway = new SimulatedGateway(Host, clock) { HasSilentCuts = options.SilentCuts && Random.Below(2) == 0 };
+        var link = new ClientLink(cluster.Simulation, Random) { ResetsConnections = !options.SilentCuts || Random.Below(2) == 0 };
+
+        // A list of addresses would become outdated when the members change.
+        var entrance = options.Changes || Random.Below(2) == 0 ? _balancer : new(cluster, EntranceKind.Direct);
+        var client = new ProgramClient(entrance.Connect(link, () => clock.Process!, decorate: Adapt), link);
         var process = actors is null
             ? new SimulatedProcess(cluster.Simulation, clock)
-            : new SimulatedProcess(cluster.Simulation, 0, clock, extraSetup: actors(gateway, clock));
+            : new SimulatedProcess(cluster.Simulation, 0, clock, extraSetup: actors(client, clock));
         var program = new ProgramProcess(Host, name, process);
-        program.Start(() => main(program, gateway));
-        ScheduleFault(program, gateway, () => Start(name, main, actors));
+        program.Start(() => main(program, client));
+        ScheduleFault(program, client, () => Start(name, main, actors));
     }
 
     /// <summary>
@@ -55,37 +66,47 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// The connection is slow before it breaks, so that the last renewal is old when it arrives.
     /// </summary>
     /// <returns>The time until which the holder should work.</returns>
-    public TimeSpan MaybeDisturb(ProgramProcess program, SimulatedGateway gateway)
+    public TimeSpan MaybeDisturb(ProgramProcess program, ProgramClient client)
     {
         var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
         if (!HasFaults || Random.Below(HoldersPerDisturbance) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
         var delay = Random.Between(TimeSpan.Zero, s_maxDisturbanceDelay);
         var duration = Random.Between(s_maxFaultDuration / 3, s_maxFaultDuration);
-        if (fault == FaultKind.Partition) gateway.SlowUntil = cluster.Now + delay;
-        cluster.Simulation.After(delay, () => Inject(fault, duration, program, gateway));
+        if (fault == FaultKind.Partition) client.Link.SlowUntil = cluster.Now + delay;
+        cluster.Simulation.After(delay, () => Inject(fault, duration, program, client));
         return cluster.Now + delay + duration;
     }
 
-    private void ScheduleFault(ProgramProcess program, SimulatedGateway gateway, Action restart) =>
+    /// <summary>Returns the store of a node that a program embeds.</summary>
+    public QuorumStore Embed(SimulatedNode node) => new(Adapt(new NodeGateway(new ServedNode(cluster, node))));
+
+    /// <summary>Connects a running program to a further cluster, or to one node that is solo or restored.</summary>
+    public QuorumClient Connect(ProgramProcess program, SimulatedCluster other, SimulatedNode? only) =>
+        new Entrance(other, only is null ? EntranceKind.Direct : EntranceKind.Balancer, only)
+            .Connect(new(cluster.Simulation, Random), () => program.Process);
+
+    private IStoreGateway Adapt(IStoreGateway gateway) => HasOlderRelease ? new OlderReleaseGateway(gateway) : gateway;
+
+    private void ScheduleFault(ProgramProcess program, ProgramClient client, Action restart) =>
         cluster.Simulation.After(Random.Between(TimeSpan.Zero, s_maxFaultInterval), () =>
         {
             if (!HasFaults) return;
             var fault = s_faults[(int)Random.Below(s_faults.Length)];
             var duration = Random.Between(TimeSpan.Zero, s_maxFaultDuration);
-            if (options.Faults.Contains(fault)) Inject(fault, duration, program, gateway);
+            if (options.Faults.Contains(fault)) Inject(fault, duration, program, client);
             if (program.Process.IsStopped) cluster.Simulation.After(duration, restart);
-            else ScheduleFault(program, gateway, restart);
+            else ScheduleFault(program, client, restart);
         });
 
-    private void Inject(FaultKind fault, TimeSpan duration, ProgramProcess program, SimulatedGateway gateway)
+    private void Inject(FaultKind fault, TimeSpan duration, ProgramProcess program, ProgramClient client)
     {
         cluster.TraceFault($"{fault} of {program.Name} for {duration.TotalMilliseconds:F0} ms");
         switch (fault)
         {
             case FaultKind.Crash: program.Process.Crash(); break;
             case FaultKind.Pause: program.Process.Pause(duration); break;
-            case FaultKind.Partition: gateway.CutUntil = cluster.Now + duration; break;
-            case FaultKind.Delay: gateway.SlowUntil = cluster.Now + duration; break;
+            case FaultKind.Partition: client.Link.CutUntil = cluster.Now + duration; break;
+            case FaultKind.Delay: client.Link.SlowUntil = cluster.Now + duration; break;
             default:
                 program.Process.Clock.DriftPerMillion = (Random.Below(3) - 1) * LeasesLastTheirTtl.MaxDriftPerMillion;
                 break;

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
@@ -100,8 +101,8 @@ internal static class JoinRequest
         CallFailedException? firstFailure = null;
         foreach (var client in clients)
         {
-            using var group = new EndpointGroup(
-                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, OwnCertificates.Names))], hasLogin: false)
+            using var group = new Session(
+                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, OwnCertificates.Names))])
             {
                 TriesOnce = !isFirst,
             };
@@ -109,7 +110,7 @@ internal static class JoinRequest
             {
                 var answer = await group.CallAsync(
                     (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("Cluster", "MemberList"), null, call, request),
-                    isWrite: false, isFirst ? Timeout : RejoinTimeout, cancellationToken).ConfigureAwait(false);
+                    CallRules.Read(isFirst ? Timeout : RejoinTimeout), cancellationToken).ConfigureAwait(false);
                 return MemberListResponse.Parser.ParseFrom(answer);
             }
             catch (CallFailedException e) when (e.IsTlsError)

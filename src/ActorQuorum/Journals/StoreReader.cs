@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 
@@ -13,33 +12,24 @@ namespace ActorQuorum.Journals;
 /// <param name="waitsForQuorum">Whether a read is repeated until it is cancelled while the cluster cannot answer.</param>
 internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false)
 {
-    /// <summary>A node answers a read of up to this many keys without starting a thread.</summary>
-    private const int MaxPageKeys = 256;
-
-    /// <summary>The number of keys in a page follows the size of the values, to aim at this size.</summary>
-    private const int PageBytes = 192 << 10;
-
-    private const int MaxPageGrowth = 8;
-
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
+    /// <summary>A node answers a read of up to 256 keys without starting a thread.</summary>
+    private static readonly Pager s_pager = new(MaxKeys: 256, PageBytes: 192 << 10, MaxGrowth: 8) { ReadsAhead = true };
 
     public static RangeRequest Request(KeyInterval keys, int limit) =>
         new() { Key = Txn.Wrap(keys.Start), RangeEnd = Txn.Wrap(keys.RangeEnd), Limit = limit };
 
-    public static bool IsTemporary(QuorumException failure) =>
-        failure.Error is QuorumError.NoLeader or QuorumError.TimedOut or QuorumError.LeaderUnreachable or QuorumError.Overloaded;
-
     public async Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
+        Backoff? pauses = null;
         while (true)
         {
             try
             {
                 return await store.RangeAsync(request, cancellationToken).AnyContext();
             }
-            catch (QuorumException e) when (waitsForQuorum && IsTemporary(e))
+            catch (QuorumException e) when (waitsForQuorum && e.IsTemporary)
             {
-                await Task.Delay(s_retryPause, Scheduler.Time, cancellationToken).AnyContext();
+                await Task.Delay((pauses ??= Backoff.Patient()).Next(), Scheduler.Time, cancellationToken).AnyContext();
             }
         }
     }
@@ -69,24 +59,10 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     public async IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
         KeyInterval keys, int firstPageKeys, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var pending = ReadPageAsync(keys, firstPageKeys, cancellationToken);
-        while (pending is not null)
-        {
-            var page = await pending.AnyContext();
-            if (page.Kvs.Count == 0) yield break;
-            pending = null;
-            if (page.More)
-            {
-                var averageBytes = page.Kvs.Sum(entry => (long)entry.Key.Length + entry.Value.Length) / page.Kvs.Count;
-                var limit = (int)Math.Clamp(PageBytes / averageBytes, 1, Math.Min(MaxPageKeys, page.Kvs.Count * MaxPageGrowth));
-                pending = ReadPageAsync(keys with { Start = PersistenceKeys.After(page.Kvs[^1].Key).Memory }, limit, cancellationToken);
-
-                // The caller may stop before it needs this page.
-                _ = ObserveAsync(pending);
-            }
-
-            yield return page.Kvs;
-        }
+        var pages = s_pager.ReadAsync(Request(keys, firstPageKeys), next => TryReadAsync(next, cancellationToken));
+        await foreach (var page in pages.AnyContext())
+            if (page.Kvs.Count > 0)
+                yield return page.Kvs;
     }
 
     /// <summary>Waits until a key may have changed after a revision. The caller must then read again.</summary>
@@ -103,8 +79,6 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         while (await MoveNextAsync(changes, cancellationToken).AnyContext()) yield return changes.Current;
     }
 
-    private static async Task ObserveAsync(Task task) => await task.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-
     private static async Task<bool> MoveNextAsync(IAsyncEnumerator<StoreChanges> changes, CancellationToken cancellationToken)
     {
         try
@@ -115,23 +89,22 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         {
             return false;
         }
-        catch (QuorumException e) when (IsTemporary(e) && e.Error != QuorumError.Overloaded)
+        catch (QuorumException e) when (e.IsTemporary && e.Error != QuorumError.Overloaded)
         {
-            await Task.Delay(s_retryPause, Scheduler.Time, cancellationToken).AnyContext();
+            await Task.Delay(Backoff.Patient().Next(), Scheduler.Time, cancellationToken).AnyContext();
             return false;
         }
     }
 
-    private async Task<RangeResponse> ReadPageAsync(KeyInterval keys, int limit, CancellationToken cancellationToken)
+    private async Task<RangeResponse?> TryReadAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         try
         {
-            return (await RangeAsync(Request(keys, limit), cancellationToken).AnyContext()).Response;
+            return (await RangeAsync(request, cancellationToken).AnyContext()).Response;
         }
-        catch (QuorumException e) when (limit > 1 && e.Error is QuorumError.Refused or QuorumError.Overloaded)
+        catch (QuorumException e) when (request.Limit > 1 && e.Error is QuorumError.Refused or QuorumError.Overloaded)
         {
-            // If large values follow small ones, the page can exceed the node's memory budget for responses.
-            return (await RangeAsync(Request(keys, 1), cancellationToken).AnyContext()).Response;
+            return null;
         }
     }
 }

@@ -9,6 +9,7 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
     private readonly Func<NodeRole, CancellationToken, Task> _work = work;
     private readonly Func<TimeSpan> _delay = delay;
     private readonly TimeProvider _time = time;
+    private volatile Run? _latest;
 
     /// <summary>Starts and cancels the work as the role changes. Completes when the role stream ends or the work fails.</summary>
     public async Task RunAsync(Func<CancellationToken, IAsyncEnumerable<NodeRole>> roles, CancellationToken cancellationToken)
@@ -28,7 +29,8 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
                 await EndAsync(previous).AnyContext();
 
                 // Forget the term after losing leadership, because this node's next cluster may reuse the same term number.
-                (run, term) = role.IsLeader ? (new Run(this, role, ending), role.Term) : (null, 0);
+                term = role.IsLeader ? role.Term : 0;
+                run = role.IsLeader ? new Run(this, role, ending) : null;
             }
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
@@ -41,27 +43,44 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         }
     }
 
+    /// <summary>Cancels the work at once if its term is over. The stream of roles would have to wait for the thread pool.</summary>
+    public void OnRoleChanged(NodeRole role)
+    {
+        if (_latest is { } run && !(role.IsLeader && role.Term == run.Term)) run.CancelUrgently();
+    }
+
     private static async Task EndAsync(Run? run)
     {
         if (run is null) return;
-        using (run) await run.EndAsync().AnyContext();
+        await run.EndAsync().AnyContext();
     }
 
-    private sealed class Run : IDisposable
+#pragma warning disable CA1001 // The source holds only memory, and another thread may still cancel it.
+    private sealed class Run
+#pragma warning restore CA1001
     {
         private readonly CancellationTokenSource _leading = new();
         private readonly Task _task;
 
-        public Run(LeaderWork owner, NodeRole role, CancellationTokenSource failed) =>
+        public Run(LeaderWork owner, NodeRole role, CancellationTokenSource failed)
+        {
+            Term = role.Term;
+            owner._latest = this;
             _task = Scheduler.Run(() => WorkAsync(owner, role, failed));
+        }
+
+        public long Term { get; }
+
+        public void CancelUrgently()
+        {
+            if (!_leading.IsCancellationRequested) UrgentThreads.Run(_leading.Cancel);
+        }
 
         public async Task EndAsync()
         {
             await _leading.SignalAsync().AnyContext();
             await _task.AnyContext();
         }
-
-        public void Dispose() => _leading.Dispose();
 
         private async Task WorkAsync(LeaderWork owner, NodeRole role, CancellationTokenSource failed)
         {

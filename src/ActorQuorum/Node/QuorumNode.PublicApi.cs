@@ -139,7 +139,21 @@ public sealed partial class QuorumNode
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(work);
-        return new LeaderWork(work, () => SuccessorWorkDelay, _services.Time).RunAsync(RoleChanges, cancellationToken);
+        return RunAsync(new(work, () => SuccessorWorkDelay, _services.Time));
+
+        async Task RunAsync(LeaderWork leader)
+        {
+            void Signal() => leader.OnRoleChanged(_ended.Task.IsCompleted ? new(Role.Follower, 0, null) : CurrentRole);
+            _roleSignals += Signal;
+            try
+            {
+                await leader.RunAsync(RoleChanges, cancellationToken).ConfigureAwait(false);
+            }
+            finally
+            {
+                _roleSignals -= Signal;
+            }
+        }
     }
 
     Task IEmbeddedNode.WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken cancellationToken) =>

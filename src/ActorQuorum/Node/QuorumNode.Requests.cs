@@ -5,11 +5,12 @@ using ActorQuorum.Node.Instances;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum;
 
 /// <content>Commands and queries, with individual or batched completion.</content>
-public sealed partial class QuorumNode
+public sealed partial class QuorumNode : ILeaseKeeper
 {
     private const int MaxQueryAttempts = 3;
 
@@ -26,6 +27,9 @@ public sealed partial class QuorumNode
     public async Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         await QueryAsync(query, consistency, null, cancellationToken).ConfigureAwait(false);
+
+    void ILeaseKeeper.KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) =>
+        _instance.KeepAliveWithoutPool(id, timeout, done);
 
     ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         ProposeAsync(command, _batches, cancellationToken);

@@ -14,6 +14,8 @@ public sealed partial class QuorumNode : IServedNode
 {
     internal ReplicaView View => _instance.Actors.View;
 
+    ReplicaView IServedNode.View => View;
+
     internal ProblemBoard Problems => _instance.Actors.View.Problems;
 
     internal LostKeys LostKeys => new(this, _instance.Actors.Replica, _services.Time);

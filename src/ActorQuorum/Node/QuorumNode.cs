@@ -199,6 +199,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
 
         // Give up leadership first, so that role scripts and RoleChanges readers can finish while the instance shuts down.
         _ended.TrySetResult();
+        NotifyRoleReaders();
         instance.BeginShutdown(ShutdownReason.Stop);
         var scripts = _services.Roles.StopAsync();
         await instance.ShutDownAsync(ShutdownReason.Stop).ConfigureAwait(false);
@@ -249,6 +250,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         _services.Logger.LogCritical(cause, "{Node} is stopping: {Cause}", _options.Name, cause.Message);
         _completion.TrySetException(cause);
         _ended.TrySetResult();
+        NotifyRoleReaders();
         return StopAsync();
     }
 }

@@ -6,7 +6,7 @@ using Akka.Coordination;
 namespace ActorQuorum.AkkaHosting.Tests.Simulation;
 
 /// <summary>Uses a lease as a shard does: it runs a child while it holds the lease, and stops the child when the lease is lost.</summary>
-internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, SimulatedGateway gateway, QuorumLease lease)
+internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, ProgramClient client, QuorumLease lease)
     : UntypedActor
 {
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(1);
@@ -53,7 +53,7 @@ internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, Si
         var holder = _holder = new(lease.Settings.LeaseName, program, lease.HeldLock!);
         _isLost = false;
         if (lease.CheckLease()) _invariant.Begin(holder);
-        var disturbance = programs.MaybeDisturb(program, gateway) - programs.Cluster.Now;
+        var disturbance = programs.MaybeDisturb(program, client) - programs.Cluster.Now;
         var lifetime = disturbance > TimeSpan.Zero ? disturbance : programs.Random.Between(TimeSpan.Zero, s_maxWorkTime);
         Action<Holder> work = _invariant.RecordWork;
         Action onStopped = static () => { };

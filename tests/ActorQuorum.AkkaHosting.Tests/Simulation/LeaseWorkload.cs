@@ -1,4 +1,3 @@
-using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Clients;
 using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Programs;
@@ -22,8 +21,8 @@ internal sealed class LeaseWorkload(ProgramSet programs) : IWorkload
     {
         for (var number = 1; number <= Systems; number++)
         {
-            programs.Start($"lease owner {number}", StartOwnerAsync, (gateway, clock) =>
-                new QuorumSetup(new QuorumStore(gateway)) { LockOptions = new() { Holder = "a lease owner", Time = clock } });
+            programs.Start($"lease owner {number}", StartOwnerAsync, (client, clock) =>
+                new QuorumSetup(client.Store) { LockOptions = new() { Holder = "a lease owner", Time = clock } });
         }
 
         LockOperator.Start(programs, Name);
@@ -40,7 +39,7 @@ internal sealed class LeaseWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _started) program.Process.Crash();
     }
 
-    private Task StartOwnerAsync(ProgramProcess program, SimulatedGateway gateway)
+    private Task StartOwnerAsync(ProgramProcess program, ProgramClient client)
     {
         if (_isFinished) return Task.CompletedTask;
         _started.Add(program);
@@ -48,7 +47,7 @@ internal sealed class LeaseWorkload(ProgramSet programs) : IWorkload
         var timeouts = new TimeoutSettings(timeToLive / 3, timeToLive, new QuorumLeaseOptions().OperationTimeout);
         var system = (ExtendedActorSystem)program.Process.System;
         var lease = new QuorumLease(new(Name, program.Name, timeouts, Config.Empty), system);
-        system.ActorOf(Props.Create(() => new LeaseOwner(programs, program, gateway, lease)), "owner");
+        system.ActorOf(Props.Create(() => new LeaseOwner(programs, program, client, lease)), "owner");
         return Task.CompletedTask;
     }
 }

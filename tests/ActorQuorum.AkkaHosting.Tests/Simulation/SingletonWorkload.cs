@@ -1,5 +1,4 @@
 using ActorQuorum.AkkaHosting.Singletons;
-using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Processes;
@@ -52,7 +51,7 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
     private ProgramProcess StartProgram(SimulatedNode node)
     {
         var clock = new DriftingClock(_cluster.Simulation);
-        var store = new QuorumStore(new SimulatedGateway(programs.Host, clock, node));
+        var store = programs.Embed(node);
         var setup = new QuorumSetup(store) { SingletonNode = new SimulatedSingletonNode(node, store, clock) };
         var process = new SimulatedProcess(_cluster.Simulation, node.Number, clock, () => node.MaxTurnDelay, extraSetup: setup)
         {

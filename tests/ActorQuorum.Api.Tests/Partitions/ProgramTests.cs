@@ -22,11 +22,12 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
         await using var copy = new LocalCopy(store, range);
         await copy.LoadAsync();
         await using var watch = store.WatchAsync(range).GetAsyncEnumerator();
+        var firstChange = watch.MoveNextAsync();
         var lease = await program.Leases.GrantAsync(2 * s_second);
         var revision = await store.PutAsync("k1", "1", lease);
         (await store.WithIdempotencyKey("once").CompareAndSetAsync("k2", 0, "2")).IsCommitted.ShouldBeTrue();
         (await store.ReadAllAsync(range).CountAsync()).ShouldBe(2);
-        (await watch.MoveNextAsync()).ShouldBeTrue();
+        (await firstChange).ShouldBeTrue();
         watch.Current.Revision.ShouldBe(revision);
         using var timeout = new CancellationTokenSource(30 * s_second, program.Time);
         (await copy.FollowAsync(timeout.Token).FirstAsync(state => state.Revision == revision + 2)).Entries.Count.ShouldBe(1);
@@ -136,7 +137,9 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
             else cluster.Isolate(leader);
             cluster.Run(program => program.Store.GetAsync("key"), withinSeconds: 5);
             cluster.RunFor(12 * s_second);
-            cluster.StartProgram("late").Run(program => program.Store.PutAsync("key", "value"), withinSeconds: 1);
+
+            // A new client first waits for its probe of the paused node.
+            cluster.StartProgram("late").Run(program => program.Store.PutAsync("key", "value"), withinSeconds: 2);
             held.IsHeld.ShouldBeTrue();
         });
 

@@ -9,9 +9,19 @@ internal sealed class Excuses(SimulatedCluster cluster)
     public static readonly TimeSpan MaxSearch = TimeSpan.FromSeconds(5);
 
     private readonly List<(string? Client, TimeSpan Until)> _outages = [];
+    private readonly Dictionary<string, TimeSpan> _blockedUntil = [];
 
     /// <summary>Records an outage that begins now. If <paramref name="client"/> is null, it affects all.</summary>
     public void Add(string? client, TimeSpan duration) => _outages.Add((client, cluster.Now + duration));
+
+    /// <summary>A blocked pool excuses calls and watches, but neither a lost lock nor a late signal.</summary>
+    public void AddBlockedPool(string client, TimeSpan duration) => _blockedUntil[client] = cluster.Now + duration;
+
+    public TimeSpan GetUnblockedTime(string client) => cluster.Now - _blockedUntil.GetValueOrDefault(client);
+
+    /// <summary>Returns for how long no client has had an excuse.</summary>
+    public TimeSpan GetCalmTime() =>
+        cluster.Now - _outages.Select(outage => outage.Until).Concat(_blockedUntil.Values).DefaultIfEmpty().Max();
 
     /// <summary>Returns for how long a client has been able to reach a quorum.</summary>
     public TimeSpan GetReachableTime(string client) =>

@@ -45,9 +45,9 @@ internal sealed class KeyWorkload
 
         var duration = service.Now - startedAt;
         var outcome = $"a call took {duration.TotalSeconds:0.0} s: {error?.Message ?? "it succeeded"}";
-        service.Check(duration <= s_deadline, "CallsEndInTime", outcome);
+        service.Check(duration <= s_deadline || service.UnblockedTime < duration, "CallsEndInTime", outcome);
         var isServed = error is null && duration <= Excuses.MaxSearch;
-        service.Check(isServed || service.ReachableTime <= Excuses.MaxSearch, "ClientsFindTheQuorum", outcome);
+        service.Check(isServed || service.UndisturbedTime <= Excuses.MaxSearch, "ClientsFindTheQuorum", outcome);
         return error;
     }
 
@@ -88,7 +88,7 @@ internal sealed class KeyWorkload
             service.Check(isFresh || !copy.Current.IsCurrent, "CurrentCopiesAreFresh", $"its copy is at revision {copy.Current.Revision}");
             var missed = _acknowledged.Find(write => write.Revision < seen.Max && !seen.Contains(write.Revision)).Revision;
             service.Check(missed == 0, "WatchesMissNothing", $"its watch has skipped revision {missed}");
-            if (service.ReachableTime < s_maxWatchDelay || service.Now - startedAt < s_maxWatchDelay) continue;
+            if (service.UndisturbedTime < s_maxWatchDelay || service.Now - startedAt < s_maxWatchDelay) continue;
             var due = GetRevisionAt(service.Now - s_maxWatchDelay);
             var progress = $"its watch is at revision {seen.Max} and its copy at {copy.Current.Revision}, instead of {due}";
             service.Check(seen.Max >= due && copy.Current.Revision >= due, "WatchesKeepUp", progress);

@@ -27,12 +27,12 @@ internal sealed class LockWorkload(LockKind kind)
         service.Start(CompeteAsync);
     }
 
-    /// <summary>Tries the lock without waiting, again and again.</summary>
-    public async Task RushAsync(Service service, TimeSpan until)
+    /// <summary>Tries the lock again and again.</summary>
+    public async Task RushAsync(Service service, TimeSpan wait, TimeSpan until)
     {
         while (service.Now < until)
         {
-            await TryWorkAsync(service, wait: TimeSpan.Zero, s_shortWork);
+            await TryWorkAsync(service, wait, s_shortWork);
             await service.PauseAsync(10);
         }
     }

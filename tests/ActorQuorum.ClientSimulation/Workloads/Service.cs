@@ -1,3 +1,4 @@
+using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit;
@@ -7,13 +8,22 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.ClientSimulation.Workloads;
 
 /// <summary>One process with a real client, as the workloads see it.</summary>
-internal sealed record Service(ProgramContext Program, QuorumStore Store, QuorumLocks Locks, Excuses Excuses)
+internal sealed record Service(ProgramContext Program, QuorumClient Client, QuorumLocks Locks, Excuses Excuses)
 {
     public string Name => Program.Name;
 
     public TimeSpan Now => Program.Time.GetElapsedTime(0);
 
+    public QuorumStore Store => Client.Store;
+
+    /// <summary>For how long the service has been able to reach a quorum.</summary>
     public TimeSpan ReachableTime => Excuses.GetReachableTime(Name);
+
+    /// <summary>For how long its thread pool has been working.</summary>
+    public TimeSpan UnblockedTime => Excuses.GetUnblockedTime(Name);
+
+    /// <summary>For how long nothing has kept its calls from succeeding.</summary>
+    public TimeSpan UndisturbedTime => ReachableTime < UnblockedTime ? ReachableTime : UnblockedTime;
 
     public Task PauseAsync(int maxMilliseconds) =>
         Task.Delay(TimeSpan.FromMilliseconds(Program.Random.Next(maxMilliseconds) + 1), Program.Time);

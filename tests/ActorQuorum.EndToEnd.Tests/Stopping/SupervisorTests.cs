@@ -66,10 +66,15 @@ public sealed class SupervisorTests
         return socket;
     }
 
+    /// <summary>Skips the requests for more time, which a node sends on a busy machine.</summary>
     private static async Task<string> ReceiveAsync(Socket socket)
     {
-        var buffer = new byte[100];
-        return Encoding.UTF8.GetString(buffer, 0, await socket.ReceiveAsync(buffer).WaitAsync(TimeSpan.FromMinutes(2)));
+        var buffer = new byte[1000];
+        while (true)
+        {
+            var text = Encoding.UTF8.GetString(buffer, 0, await socket.ReceiveAsync(buffer).WaitAsync(TimeSpan.FromMinutes(2)));
+            if (!text.Contains("EXTEND_TIMEOUT_USEC=", StringComparison.Ordinal)) return text;
+        }
     }
 
     private static async Task<(int ExitCode, string Output)> HealthAsync(RealNode node, params string[] options)

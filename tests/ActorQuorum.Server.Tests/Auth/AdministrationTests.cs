@@ -4,6 +4,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Tests.Http;
 using Google.Protobuf;
 using Grpc.Core;
@@ -51,7 +52,7 @@ public sealed class AdministrationTests
     public void Without_users_administrative_calls_forwarded_by_a_local_proxy_are_refused()
     {
         var call = Call("/actorquorum.v1.Solo/Reset", "127.0.0.1");
-        call.GetHttpContext().Request.Headers["X-Forwarded-For"] = RemoteAddress;
+        ((HttpCall)call).Http.Request.Headers["X-Forwarded-For"] = RemoteAddress;
         Should.Throw<RpcException>(() => _access.Check(null, call)).StatusCode.ShouldBe(StatusCode.PermissionDenied);
     }
 
@@ -126,13 +127,13 @@ public sealed class AdministrationTests
         error.Message.ShouldStartWith($"The admin address {rig.Server.Address} is in use: ");
     }
 
-    private static GatewayCallContext Call(string method, string from, string? token = null)
+    private static ClientCall Call(string method, string from, string? token = null)
     {
         var http = new DefaultHttpContext
         {
             Connection = { RemoteIpAddress = IPAddress.Parse(from), LocalIpAddress = IPAddress.Parse(LocalAddress) },
         };
         if (token is not null) http.Request.Headers.Authorization = token;
-        return new(http, method, DateTime.MaxValue, CancellationToken.None);
+        return new HttpCall(http).Begin(method, DateTime.MaxValue, CancellationToken.None);
     }
 }

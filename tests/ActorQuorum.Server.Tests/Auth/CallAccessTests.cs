@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Http;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.Tests.ActorSystems;
 using Google.Protobuf;
@@ -93,14 +94,14 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     {
         await _node.ChangeAsync(new() { Kind = Kind.Enable, Secret = Google.Protobuf.ByteString.CopyFrom(1) });
         var anonymous = Context("/");
-        anonymous.GetHttpContext().Features.Set(new CertificateUser("alice"));
+        ((HttpCall)anonymous).Http.Features.Set(new CertificateUser("alice"));
         _access.GetCaller(anonymous).ShouldBe(_access.State.Users["alice"].ToCaller());
 
         var loggedIn = As("root");
-        loggedIn.GetHttpContext().Features.Set(new CertificateUser("alice"));
+        ((HttpCall)loggedIn).Http.Features.Set(new CertificateUser("alice"));
         _access.GetCaller(loggedIn).User.ShouldBe("root");
 
-        anonymous.GetHttpContext().Features.Set(new CertificateUser("nobody"));
+        ((HttpCall)anonymous).Http.Features.Set(new CertificateUser("nobody"));
         Should.Throw<RpcException>(() => _access.GetCaller(anonymous)).Status.Detail.ShouldBe(Denied);
     }
 
@@ -133,7 +134,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         for (var i = 0; i < 1000; i++)
         {
             var call = Context("/");
-            call.GetHttpContext().Features.Set(new CertificateUser($"user{i}"));
+            ((HttpCall)call).Http.Features.Set(new CertificateUser($"user{i}"));
             Should.Throw<RpcException>(() => _access.GetCaller(call));
         }
 
@@ -205,20 +206,20 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         CountAccepted(Context("/", "token", "forged")).ShouldBe(0);
         CountAccepted(As("alice")).ShouldBe(30);
 
-        int CountAccepted(ServerCallContext call) =>
-            Enumerable.Range(0, 100).Count(_ => streams.TryOpen(call.GetHttpContext()) is not null);
+        int CountAccepted(ClientCall call) =>
+            Enumerable.Range(0, 100).Count(_ => streams.TryOpen(call) is not null);
     }
 
     private string IssueToken(string user) => _access.Tokens.Issue(_access.State, _access.State.Users[user]);
 
-    private GatewayCallContext As(string user, string method = "") =>
+    private ClientCall As(string user, string method = "") =>
         user.Length == 0 ? Context(method) : Context(method, "authorization", IssueToken(user));
 
-    private static GatewayCallContext Context(string method, string header = "", string value = "")
+    private static ClientCall Context(string method, string header = "", string value = "")
     {
         var http = new DefaultHttpContext();
         if (header.Length > 0) http.Request.Headers[header] = value;
-        return new(http, method, DateTime.MaxValue, CancellationToken.None);
+        return new HttpCall(http).Begin(method, DateTime.MaxValue, CancellationToken.None);
     }
 
     private string Check(string method, object? request, string user)

@@ -1,4 +1,5 @@
 using ActorQuorum.Client;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Configuration;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
@@ -13,7 +14,7 @@ public sealed class FailureCauseTests
         await using var rig = await ServerRig.OpenAsync();
         rig.Node.Failure = new QuorumException(QuorumError.NoLeader, "on purpose");
         using var nowhere = new QuorumClient(QuorumClientOptions.Parse($"{Loopback.FreeAddress()};RequestTimeout=300ms"));
-        using var group = new Client.Calls.EndpointGroup([new(rig.Server.Address)], hasLogin: false) { TriesOnce = true };
+        using var group = new Session([new(rig.Server.Address)]) { TriesOnce = true };
         var leaderless = new QuorumStore(new ClientGateway(group, Eventually.Deadline));
 
         (await FailAsync(nowhere.Store.GetAsync("a"))).Cause.ShouldBe(FailureCause.CannotConnect);

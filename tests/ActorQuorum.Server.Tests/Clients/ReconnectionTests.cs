@@ -139,7 +139,7 @@ public sealed class ReconnectionTests
 
         // Without authentication, the node ignores the token. Its length needs several bytes.
         Task<bool> RenewAsync(long id) =>
-            Scheduler.RunOnNewThread(() => BlockingKeepAlive.TrySend(dialer, 0, new('t', 300), id, Eventually.Deadline));
+            Scheduler.RunOnNewThread(() => BlockingKeepAlive.TrySend(dialer, new(id, new('t', 300), 0, Eventually.Deadline, _ => { })));
     }
 
     [Fact]

@@ -1,5 +1,5 @@
 using ActorQuorum.Client;
-using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Copies;
@@ -75,7 +75,7 @@ public sealed class SharedWatchTests
     {
         var random = new Random(seed);
         await using var served = await ServedNode.StartAsync();
-        using var endpoints = new EndpointGroup([new(served.Address)], hasLogin: false);
+        using var endpoints = new Session([new(served.Address)]);
         var store = new QuorumStore(new ClientGateway(endpoints, Eventually.Deadline, new() { MaxBytesOfOne = 200_000 }));
         List<(string Key, long Revision)> written = [];
         var first = await served.Store.PutAsync("before", "").InTime() + 1;
@@ -102,7 +102,7 @@ public sealed class SharedWatchTests
     public async Task A_reader_that_does_not_read_holds_little_and_learns_of_a_compaction()
     {
         await using var served = await ServedNode.StartAsync();
-        using var endpoints = new EndpointGroup([new(served.Address)], hasLogin: false);
+        using var endpoints = new Session([new(served.Address)]);
         var store = new QuorumStore(new ClientGateway(endpoints, Eventually.Deadline, new() { MaxBytesOfOne = 1 << 20 }));
         var first = await served.Store.PutAsync("key", "").InTime();
         await using var slow = store.WatchAsync(StoreRange.Of("key"), first).GetAsyncEnumerator();

@@ -44,6 +44,8 @@ public sealed class SlowConnectionTests
 
         public int Replacements { get; private set; }
 
+        public void KeepAliveWithoutPool(LeaseRenewal renewal) => renewal.Done(false);
+
         public void Reconnect() => Replacements++;
 
         public void Dispose()

@@ -1,6 +1,9 @@
 using System.Diagnostics;
 using ActorQuorum.Client;
+using ActorQuorum.Configuration;
 using ActorQuorum.Locks;
+using ActorQuorum.Node;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
@@ -10,6 +13,9 @@ public sealed class StarvedPoolTests
     [Theory]
     [InlineData("renewed")]
     [InlineData("lost")]
+    [InlineData("renewed by a node")]
+    [InlineData("renewed by a follower")]
+    [InlineData("deposed")]
     public async Task A_lease_needs_no_thread_of_the_pool(string scenario)
     {
         await using var served = await ServedNode.StartAsync();
@@ -32,17 +38,36 @@ public sealed class StarvedPoolTests
     {
         using var client = new QuorumClient(QuorumClientOptions.Parse(connection));
         client.Store.PutAsync("own/warm", "").GetAwaiter().GetResult();
-        if (scenario == "renewed") WaitForRenewal(client);
-        else WaitForLoss(client);
+        if (scenario == "renewed") WaitForRenewal(client.Leases);
+        else if (scenario == "lost") WaitForLoss(client);
+        else if (scenario == "deposed") WaitForEndOfTerm();
+        else if (scenario == "renewed by a follower") WaitForRenewal(StartFollowerAsync().GetAwaiter().GetResult().Leases);
+        else WaitForRenewal(QuorumNode.StartLocalAsync().GetAwaiter().GetResult().Leases);
         Console.WriteLine(scenario);
     }
 
-    private static void WaitForRenewal(QuorumClient client)
+    /// <summary>Its renewals cross real sockets in both directions.</summary>
+    private static async Task<QuorumNode> StartFollowerAsync()
     {
-        var lease = RenewedLease.GrantAsync(client.Leases, TimeSpan.FromHours(1), TimeProvider.System).GetAwaiter().GetResult();
+        MemberContact[] members = [new("n1", Loopback.FreeAddress()), new("n2", Loopback.FreeAddress())];
+        var nodes = await Task.WhenAll(members.Select(member => QuorumNode.StartAsync(new NodeOptions
+        {
+            Name = member.Name, ClusterName = "starved", Members = members, Storage = StorageKind.Memory, DataDirectory = "",
+        })));
+        await Eventually.ShouldBeAsync(() => nodes.Any(node => node.IsLeader), "a leader");
+        foreach (var node in nodes) await node.Store.PutAsync("warm", "");
+        return nodes.First(node => !node.IsLeader);
+    }
+
+    private static void WaitForRenewal(QuorumLeases leases)
+    {
+        var lease = RenewedLease.GrantAsync(leases, TimeSpan.FromHours(1), TimeProvider.System).GetAwaiter().GetResult();
         Starve();
-        var deadline = lease.Deadlines.Lost;
-        SpinWait.SpinUntil(() => lease.Deadlines.Lost > deadline);
+        for (var renewals = 0; renewals < 3; renewals++)
+        {
+            var deadline = lease.Deadlines.Lost;
+            SpinWait.SpinUntil(() => lease.Deadlines.Lost > deadline);
+        }
     }
 
     /// <summary>The callback of each lock never returns, and uses a linked token, as a hosted service does.</summary>
@@ -59,6 +84,27 @@ public sealed class StarvedPoolTests
         client.Dispose();
         Starve();
         signalled.Wait();
+    }
+
+    private static void WaitForEndOfTerm()
+    {
+        var cluster = LocalCluster.StartAsync(3).GetAwaiter().GetResult();
+        var leading = new TaskCompletionSource<(QuorumNode Node, CancellationToken Token)>();
+        foreach (var node in cluster.Nodes)
+        {
+            _ = node.WhileLeadingAsync((_, token) =>
+            {
+                ThreadPool.QueueUserWorkItem(_ => leading.TrySetResult((node, token)));
+                return Task.Delay(Timeout.Infinite, token);
+            });
+        }
+
+        var (leader, term) = leading.Task.GetAwaiter().GetResult();
+        Starve();
+
+        // Without the pool, each call asks only once.
+        while (!term.WaitHandle.WaitOne(TimeSpan.FromMilliseconds(200)))
+            _ = ((IServedNode)leader).HandOverAsync(default, Eventually.Deadline);
     }
 
     private static void Starve()

@@ -197,7 +197,7 @@ public sealed class AnswerMemoryTests
     public void A_message_that_is_too_large_for_json_is_refused_before_it_is_converted(bool isWrite, int code, string error)
     {
         var budget = new MemoryBudget(limitBytes: 50_000);
-        var call = new GatewayCallContext(new DefaultHttpContext(), ServerRig.Range, DateTime.MaxValue, CancellationToken.None);
+        var call = new HttpCall(new DefaultHttpContext()) { IsJson = true };
         var refused = Should.Throw<RpcException>(
             () => new AnswerMemory(budget, _time).Reserve(20_000, call, isWrite ? Refusal.AnswerLost : Refusal.NoMemory));
         ((int)refused.StatusCode, refused.Status.Detail, budget.TakenBytes).ShouldBe((code, error, 0));

@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Http;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;

@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace ActorQuorum.Server.Tests.Hosting;
 
@@ -56,9 +56,7 @@ public sealed class KeyRingTests
         var log = new RecordingLoggers();
         await using var app = await Replica.StartAsync(
             served.Connection, builder => builder.Services.AddDataProtection().PersistKeysToQuorum("ring/"), log);
-        var follower = app.Services.GetServices<IHostedService>().OfType<KeyRingFollower>().Single();
-        await follower.StopAsync(default);
-        follower.HasOnlyAddedUnreadableKeys().ShouldBeFalse();
+        var own = app.Get<IKeyManager>().GetAllKeys().Select(key => key.KeyId).ToList();
 
         using var rsa = RSA.Create();
         using var certificate = new CertificateRequest("CN=other", rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
@@ -66,12 +64,42 @@ public sealed class KeyRingTests
         await using var other = await Replica.StartAsync(
             served.Connection,
             builder => builder.Services.AddDataProtection().PersistKeysToQuorum("ring/").ProtectKeysWithCertificate(certificate));
-        var key = other.Get<IKeyManager>().CreateNewKey(DateTimeOffset.UtcNow.AddDays(2), DateTimeOffset.UtcNow.AddDays(90));
+        var key = other.Get<IKeyManager>().CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(90));
 
-        follower.HasOnlyAddedUnreadableKeys().ShouldBeTrue();
+        app.Get<IKeyManager>().GetAllKeys().Select(seen => seen.KeyId).ShouldBe(own, ignoreOrder: true);
         log.Warnings.ShouldContain(line => line.Contains($"{key.KeyId} of another replica"));
-        other.Get<IKeyManager>().RevokeKey(key.KeyId);
-        follower.HasOnlyAddedUnreadableKeys().ShouldBeFalse();
+    }
+
+    [Fact]
+    public async Task A_ring_leaves_out_a_longer_prefix_but_keeps_the_keys_of_earlier_releases()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("keys/shop" + new string('a', 32), "<own/>").InTime();
+        await served.Store.PutAsync("keys/shop-test" + new string('b', 32), "<shared/>").InTime();
+        using var shop = new QuorumXmlRepository(served.Store, "keys/shop");
+        using var test = new QuorumXmlRepository(served.Store, "keys/shop-test");
+
+        shop.StoreElement(new("new"), "");
+        test.StoreElement(new("foreign"), "");
+
+        shop.GetAllElements().Select(element => element.Name.LocalName).ShouldBe(["own", "shared", "new"], ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task A_chosen_name_that_equals_the_folder_is_kept_and_payloads_with_the_hosts_name_stay_readable()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var folder = AppContext.BaseDirectory;
+        await using var unnamed = await StartAsync(served.Connection, folder);
+        var earlier = unnamed.Services.GetDataProtector("cookie").Protect("alice");
+        await using var named = await Replica.StartAsync(served.Connection, builder =>
+        {
+            builder.Environment.ContentRootPath = folder;
+            builder.Services.AddDataProtection().SetApplicationName(folder).PersistKeysToQuorum();
+        });
+
+        named.Get<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator.ShouldBe(folder);
+        named.Services.GetDataProtector("cookie").Unprotect(earlier).ShouldBe("alice");
     }
 
     [Fact]

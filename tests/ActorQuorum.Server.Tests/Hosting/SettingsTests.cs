@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Commands;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.ActorSystems;
@@ -33,6 +34,38 @@ public sealed class SettingsTests
         await store.DeleteAsync(StoreRange.StartingWith("settings/")).InTime();
         await Eventually.ShouldBeAsync(() => seen.Last().Left == -1, "the earlier source counts again");
         await app.StopAsync().InTime();
+    }
+
+    [Fact]
+    public async Task Reload_reads_the_keys_again()
+    {
+        await using var node = await QuorumNode.StartLocalAsync();
+        using var settings = (ConfigurationRoot)new ConfigurationBuilder().AddQuorum(new(new SilentWatches(node)), "settings/").Build();
+        await node.Store.PutAsync("settings/Title", "new").InTime();
+
+        await Eventually.ShouldBeAsync(
+            () =>
+            {
+                settings.Reload();
+                return settings["Title"] == "new";
+            },
+            "a reload has the setting");
+    }
+
+    [Fact]
+    public async Task A_document_with_a_syntax_error_degrades_the_health_check()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("settings/Pair", """{"Left": 1}""").InTime();
+        await using var app = await Replica.StartAsync(
+            served.Connection, builder => builder.AddQuorumConfiguration("settings/").Services.AddHealthChecks().AddActorQuorum());
+
+        foreach (var (document, status) in new[] { ("""{"Left": 2""", HealthStatus.Degraded), ("""{"Left": 2}""", HealthStatus.Healthy) })
+        {
+            await served.Store.PutAsync("settings/Pair", document).InTime();
+            await Eventually.ShouldBeAsync(
+                async () => (await app.Get<HealthCheckService>().CheckHealthAsync()).Status == status, $"{status}");
+        }
     }
 
     [Fact]
@@ -148,5 +181,12 @@ public sealed class SettingsTests
         public int Left { get; set; }
 
         public int Right { get; set; }
+    }
+
+    private sealed class SilentWatches(QuorumNode node) : GatewayDecorator(new NodeGateway(node))
+    {
+        public override IAsyncEnumerable<StoreChanges> WatchAsync(
+            KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
+            base.WatchAsync(StoreRange.StartingWith("nothing/").Interval, fromRevision, kind, cancellationToken);
     }
 }

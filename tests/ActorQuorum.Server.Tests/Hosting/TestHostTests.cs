@@ -2,10 +2,12 @@ using System.Net;
 using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.Locks;
+using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Mvc.Testing;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 
@@ -48,6 +50,23 @@ public sealed class TestHostTests
         }
 
         (await node.Store.GetAsync("settings/Discount")).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public async Task A_connection_string_from_the_tests_configuration_replaces_the_programs()
+    {
+        await using var configured = await ServedNode.StartAsync();
+        await using var served = await ServedNode.StartAsync();
+        await configured.Store.PutAsync("settings/Discount", "1");
+        await served.Store.PutAsync("settings/Discount", "5");
+        await using var root = new WebApplicationFactory<TestHostTests>();
+        var factory = root.WithWebHostBuilder(host => Configure(host, "builder", "quorum")
+            .UseSetting("ConnectionStrings:quorum", configured.Connection)
+            .ConfigureAppConfiguration(sources => sources.AddInMemoryCollection([new("ConnectionStrings:quorum", served.Connection)])));
+        using var http = factory.CreateClient();
+
+        (await http.GetStringAsync(http.BaseAddress)).ShouldBe("5");
+        $"{(await factory.Services.GetRequiredService<QuorumStore>().GetAsync("settings/Discount"))!.Value}".ShouldBe("5");
     }
 
     internal static void RunService(string[] args)

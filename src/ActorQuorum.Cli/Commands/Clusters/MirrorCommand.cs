@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Mirrors;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
 using ActorQuorum.Client.Transport;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
@@ -121,8 +122,8 @@ internal static class MirrorCommand
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
                 return new(name, Open(maxAnswerBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
 
-                EndpointGroup Open(int? maxAnswerBytes) =>
-                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxAnswerBytes))], login is not null);
+                Session Open(int? maxAnswerBytes) =>
+                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxAnswerBytes))]);
             }
             catch (ArgumentException e)
             {

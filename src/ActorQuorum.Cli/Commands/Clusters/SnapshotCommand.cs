@@ -42,7 +42,7 @@ internal static class SnapshotCommand
             NewFile.Check(path);
             try
             {
-                var summary = await SnapshotDownload.SaveAsync(etcd.Endpoints, path, client.Timeout(parsed), stop);
+                var summary = await SnapshotDownload.SaveAsync(etcd.Session, path, client.Timeout(parsed), stop);
                 summary.Print(client.Format(parsed), path);
                 return ExitCode.Ok;
             }

@@ -81,7 +81,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
 
     private static int GetExitCode(Exception error) => error switch
     {
-        QuorumException failure when StoreReader.IsTemporary(failure) => ExitCode.NoQuorum,
+        QuorumException failure when failure.IsTemporary => ExitCode.NoQuorum,
         QuorumException { Error: QuorumError.OutcomeUnknown } => ExitCode.OutcomeUnknown,
         _ => ExitCode.Failed,
     };

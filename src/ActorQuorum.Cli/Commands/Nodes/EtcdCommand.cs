@@ -10,7 +10,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.Joining;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.Server.Http;
+using ActorQuorum.Server.Etcd;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -117,7 +117,7 @@ internal static class EtcdCommand
         var flags = new FlagSet(arguments, BitnamiScripts.WithoutPassword(variables));
         if (flags["version"] is { IsOn: true })
         {
-            Console.WriteLine($"etcd Version: {MonitorPages.ApiVersion}\nActorQuorum Version: {ProductVersion.Text}");
+            Console.WriteLine($"etcd Version: {EtcdVersion.Api}\nActorQuorum Version: {ProductVersion.Text}");
             return ExitCode.Ok;
         }
 

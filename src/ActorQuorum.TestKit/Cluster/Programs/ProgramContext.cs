@@ -1,5 +1,7 @@
+using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Cluster.Programs;
 using Akka.Actor;
 using Akka.Configuration;
@@ -12,17 +14,21 @@ public sealed class ProgramContext
 {
     private readonly UserProcess _process;
 
-    internal ProgramContext(UserProcess process, ProgramReach reach)
+    internal ProgramContext(UserProcess process, ClientLink link)
     {
         _process = process;
-        Store = new(new UserGateway(new SimulatedGateway(process.Host, process.Process.Clock) { Reach = reach }, process));
+        Client = new Entrance(process.Host.Cluster, EntranceKind.Direct)
+            .Connect(link, () => process.Process, decorate: gateway => new UserGateway(gateway, process));
     }
 
     /// <summary>The program's name.</summary>
     public string Name => _process.Name;
 
-    /// <summary>The cluster's store, through the simulated network.</summary>
-    public QuorumStore Store { get; }
+    /// <summary>The production client, with the addresses of all nodes and the default options. Only its network is simulated.</summary>
+    public QuorumClient Client { get; }
+
+    /// <summary>The store of the <see cref="Client"/>.</summary>
+    public QuorumStore Store => Client.Store;
 
     /// <summary>The cluster's leases.</summary>
     public QuorumLeases Leases => Store.Leases;

@@ -16,8 +16,6 @@ internal sealed class ProgramHost(SimulatedCluster cluster)
 
     public SimulationThread Thread { get; } = new(cluster.Simulation);
 
-    public bool HasOlderRelease { get; init; }
-
     /// <summary>Whether the programs come from a test, and are not the simulator's own workloads.</summary>
     public bool HasUserCode { get; init; }
 

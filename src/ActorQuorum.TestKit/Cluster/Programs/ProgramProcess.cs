@@ -12,9 +12,13 @@ internal sealed class ProgramProcess
     private readonly ProgramHost _host;
     private readonly Context _context;
 
+    /// <summary>The libraries await in a context that is never current, so that no completion runs their code inline.</summary>
+    private readonly Context _library;
+
     public ProgramProcess(ProgramHost host, string name, SimulatedProcess process)
     {
         (_host, Name, Process, _context) = (host, name, process, new(this));
+        _library = new(this);
         process.RunStep = step => Run(_context, step);
         process.Stepped = EndStep;
     }
@@ -59,8 +63,11 @@ internal sealed class ProgramProcess
     private void Run(Context context, Action action)
     {
         var previous = SynchronizationContext.Current;
+        var previousAmbient = SchedulingContext.Ambient;
         SynchronizationContext.SetSynchronizationContext(context);
+        SchedulingContext.Ambient = _library;
         Process.Lifetime.Guard(() => _host.Thread.Run(action));
+        SchedulingContext.Ambient = previousAmbient;
         SynchronizationContext.SetSynchronizationContext(previous);
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
+using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Processes;
 
@@ -21,7 +22,7 @@ public sealed partial class SimulatedProgram
         _host = host;
         _main = main;
         Name = name;
-        Reach = new(name);
+        Link = new(host.Cluster.Simulation, host.Random);
         Start();
     }
 
@@ -34,7 +35,7 @@ public sealed partial class SimulatedProgram
     /// <summary>Whether the main function has returned since the last start.</summary>
     public bool IsCompleted { get; private set; }
 
-    internal ProgramReach Reach { get; }
+    internal ClientLink Link { get; }
 
     internal SimulatedProcess Process => _process.Process;
 
@@ -62,7 +63,7 @@ public sealed partial class SimulatedProgram
     {
         IsCompleted = false;
         _process = new(_host, Name);
-        _context = new(_process, Reach);
+        _context = new(_process, Link);
         _process.Start(() => _ = RunMainAsync());
     }
 

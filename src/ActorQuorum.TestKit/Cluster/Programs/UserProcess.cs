@@ -26,6 +26,9 @@ internal sealed class UserProcess
     private readonly LibraryContext _library;
     private readonly MainContext _main;
 
+    /// <summary>Stands for the threads outside the pool, which keep the deadlines of leases.</summary>
+    private readonly SimulatedProcess _urgent;
+
     public UserProcess(ProgramHost host, string name)
     {
         Host = host;
@@ -33,6 +36,7 @@ internal sealed class UserProcess
         _library = new(this);
         _main = new(this);
         Process = new(Simulation, new(Simulation)) { Accepts = _ => host.Thread.CheckCurrent(), RunStep = RunStep, Stepped = EndStep };
+        _urgent = new(Simulation, new(Simulation)) { Host = Process, Accepts = Process.Accepts, RunStep = RunStep, Stepped = EndStep };
     }
 
     public ProgramHost Host { get; }
@@ -108,6 +112,8 @@ internal sealed class UserProcess
     private sealed class LibraryContext(UserProcess process) : SchedulingContext
     {
         public override TimeProvider Time => process.Process.Clock;
+
+        public override TimeProvider UrgentTime => process._urgent.Clock;
 
         public override string ProcessName => process.Name;
 

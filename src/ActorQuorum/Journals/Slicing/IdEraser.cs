@@ -72,7 +72,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
                 if (!unfinished.SequenceEqual(reported)) OnWaiting?.Invoke(part.Name, unfinished);
                 reported = unfinished;
             }
-            catch (QuorumException e) when (StoreReader.IsTemporary(e) || e.Error == QuorumError.OutcomeUnknown)
+            catch (QuorumException e) when (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown)
             {
                 // Both commands can be repeated.
             }

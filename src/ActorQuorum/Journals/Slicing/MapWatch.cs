@@ -10,7 +10,7 @@ namespace ActorQuorum.Journals.Slicing;
 internal sealed class MapWatch(JournalRouter router)
 #pragma warning restore CA1001
 {
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
+    private readonly Backoff _pauses = Backoff.Patient();
 
     private readonly Lock _gate = new();
     private CancellationTokenSource? _unused;
@@ -49,7 +49,8 @@ internal sealed class MapWatch(JournalRouter router)
         {
             var waiting = WaitForChangeAsync(part, ended);
             await waiting.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-            if (waiting.IsFaulted) await Task.Delay(s_retryPause, Scheduler.Time, ended).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            if (waiting.IsFaulted) await _pauses.PauseAsync(ended).AnyContext();
+            else _pauses.Reset();
         }
     }
 

@@ -9,7 +9,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// <param name="probe">Sends a read that does not pass this gate.</param>
 internal sealed class OutageGate(Func<Task> probe)
 {
-    private static readonly TimeSpan s_probePause = TimeSpan.FromMilliseconds(100);
+    private readonly Backoff _pauses = Backoff.Quick();
 
     private QuorumException? _outage;
     private volatile bool _wasAsked;
@@ -40,7 +40,7 @@ internal sealed class OutageGate(Func<Task> probe)
                 var probing = probe();
                 await probing.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
                 if (probing.Exception?.InnerException is not QuorumException failure || !IsOutage(failure)) return;
-                await Task.Delay(s_probePause, Scheduler.Time).AnyContext();
+                await Task.Delay(_pauses.Next(), Scheduler.Time).AnyContext();
             }
             while (_wasAsked);
         }

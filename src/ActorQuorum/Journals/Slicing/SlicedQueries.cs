@@ -9,8 +9,6 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 {
     private const int MapChanges = -1;
 
-    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(200);
-
     /// <summary>Limits all queries except the one for a persistence id.</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
 
@@ -194,9 +192,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             await step().AnyContext();
             return true;
         }
-        catch (QuorumException e) when (IsLive && StoreReader.IsTemporary(e))
+        catch (QuorumException e) when (IsLive && e.IsTemporary)
         {
-            await Task.Delay(s_retryPause, Scheduler.Time, cancellationToken).AnyContext();
+            await Task.Delay(Backoff.Patient().Next(), Scheduler.Time, cancellationToken).AnyContext();
             return false;
         }
     }

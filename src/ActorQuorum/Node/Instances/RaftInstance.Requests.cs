@@ -1,8 +1,11 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -42,6 +45,13 @@ internal sealed partial class RaftInstance
     {
         var watched = _store.Watches.Source.History.Revision;
         return Actors.View.State.View is var view && view.Revision >= watched && _reason is null && !HasEnded ? view : null;
+    }
+
+    /// <inheritdoc cref="ILeaseKeeper.KeepAliveWithoutPool"/>
+    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
+    {
+        if (HasEnded) done(false);
+        else Actors.Submit(new(RequestKind.Lease, Consistency.Linearizable, LeaseRequests.KeepAlive(id), timeout, new UrgentRenewal(done)));
     }
 
     public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) =>

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Scheduling;
 using Akka.Dispatch;
 
 namespace ActorQuorum.Platform.Threads;
@@ -6,12 +7,17 @@ namespace ActorQuorum.Platform.Threads;
 /// <summary>
 /// Runs actors one at a time, in the order in which they became ready. It borrows a thread from the pool while there is work. Waking
 /// that thread costs more than a short pass, so a thread that has nothing else to do can run the first pass itself (<see cref="Lend"/>).
+/// If the program blocks the pool, the loop moves to <see cref="UrgentThreads"/>, so that the node keeps its role and its leases.
 /// </summary>
 internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : IThreadPoolWorkItem
 {
     // Messages to peers are sent after a pass. These two limits keep constant load and slow actors from delaying heartbeats.
     private const int RunsPerPass = 64;
     private static readonly TimeSpan s_timePerPass = TimeSpan.FromMilliseconds(10);
+
+    // The pool counts as blocked if it has not started the loop within the first time. It is tried again after the second.
+    private const int MaxPoolDelayMs = 50;
+    private const int PoolAvoidanceMs = 2000;
 
     [ThreadStatic]
     private static EventLoop? s_current;
@@ -34,8 +40,15 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     private List<Action> _afterPassSpare = [];
     private int _isScheduled;
 
+    /// <summary>When the loop was handed to the pool, or zero if it does not wait there. Whoever clears this runs the loop.</summary>
+    private long _queuedAtMs;
+    private long _avoidsPoolUntilMs;
+
     /// <summary>The loop that runs on this thread; null if none does.</summary>
     public static EventLoop? Current => s_current;
+
+    /// <summary>The loop that this lent thread is about to run, if any.</summary>
+    public static EventLoop? Woken => s_woken;
 
     /// <summary>Offers this thread to the next idle loop that it wakes. Call <see cref="EndLending"/> before the thread waits.</summary>
     public static void Lend() => s_isLent = s_current is null;
@@ -69,7 +82,20 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     /// </summary>
     public void AfterPass(Action action) => _afterPass.Add(action);
 
-    void IThreadPoolWorkItem.Execute() => Run(long.MaxValue);
+    /// <summary>The node's clock calls this with each tick. A message is not enough: Akka wakes no loop for an actor that waits.</summary>
+    public void LeaveBlockedPool()
+    {
+        var queuedAtMs = Volatile.Read(ref _queuedAtMs);
+        if (queuedAtMs == 0 || Environment.TickCount64 - queuedAtMs < MaxPoolDelayMs) return;
+        if (Interlocked.CompareExchange(ref _queuedAtMs, 0, queuedAtMs) != queuedAtMs) return;
+        _avoidsPoolUntilMs = Environment.TickCount64 + PoolAvoidanceMs;
+        Start();
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        if (Interlocked.Exchange(ref _queuedAtMs, 0) != 0) Run(long.MaxValue);
+    }
 
     private void Run(long maxPasses)
     {
@@ -88,9 +114,25 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
 
     private void Schedule()
     {
-        if (Interlocked.CompareExchange(ref _isScheduled, 1, 0) != 0) return;
-        if (s_isLent && s_woken is null) s_woken = this;
-        else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        if (Interlocked.CompareExchange(ref _isScheduled, 1, 0) == 0) Start();
+    }
+
+    private void Start()
+    {
+        var nowMs = Environment.TickCount64;
+        if (s_isLent && s_woken is null)
+        {
+            s_woken = this;
+        }
+        else if (nowMs < _avoidsPoolUntilMs)
+        {
+            UrgentThreads.Run(() => Run(long.MaxValue));
+        }
+        else
+        {
+            Volatile.Write(ref _queuedAtMs, nowMs);
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
     }
 
     /// <summary>Runs queued work up to the limits. Returns false if there was none.</summary>

@@ -55,10 +55,12 @@ internal sealed class ThreadedTime : TimeProvider
         {
             var started = Instance.GetTimestamp();
             var next = _period;
+            EventLoop? loop = null;
             while (WaitUntil(started, next))
             {
                 EventLoop.Lend();
                 _callback(_state);
+                (loop ??= EventLoop.Woken)?.LeaveBlockedPool();
                 EventLoop.EndLending();
 
                 // Tick at a fixed rate, but skip the ticks that a busy machine missed.

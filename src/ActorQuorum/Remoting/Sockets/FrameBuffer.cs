@@ -73,6 +73,15 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         return count > 0;
     }
 
+    /// <summary>Like <see cref="FillAsync"/>, but blocks this thread, and needs no other.</summary>
+    public bool Fill()
+    {
+        MakeRoom();
+        var count = stream.Read(_buffer, _end, _buffer.Length - _end);
+        _end += count;
+        return count > 0;
+    }
+
     public void Dispose()
     {
         if (_buffer.Length > 0) BufferPool.Return(_buffer);

@@ -244,15 +244,11 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         try
         {
             var reader = await ReadHandlerSource.Task.WaitAsync(_transport.Options.HandshakeTimeout).ConfigureAwait(false);
-            for (var readsWithoutWait = 0; ;)
-            {
-                Deliver(_received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes), reader);
-                await _transport.Load.WaitForRoomAsync().ConfigureAwait(false);
-                var read = _received.FillAsync();
-                readsWithoutWait = read.IsCompleted ? readsWithoutWait + 1 : 0;
-                if (!await read.ConfigureAwait(false)) break;
-                if (readsWithoutWait > MaxReadsWithoutWait) await PollingThread.LeaveAsync();
-            }
+            var reading = PollingThread.IsInUse
+    ? ReadOnPollingThreadAsync(reader)
+    : Task.Factory.StartNew(
+        () => ReadOnOwnThread(reader), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            await reading.ConfigureAwait(false);
         }
         catch (FrameSizeException cause)
         {
@@ -269,8 +265,33 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         }
     }
 
-    private void Deliver(ReadOnlyMemory<byte> frames, IHandleEventListener reader)
+    private async Task ReadOnPollingThreadAsync(IHandleEventListener reader)
     {
+        for (var readsWithoutWait = 0; ;)
+        {
+            Deliver(reader);
+            await _transport.Load.WaitForRoomAsync().ConfigureAwait(false);
+            var read = _received.FillAsync();
+            readsWithoutWait = read.IsCompleted ? readsWithoutWait + 1 : 0;
+            if (!await read.ConfigureAwait(false)) break;
+            if (readsWithoutWait > MaxReadsWithoutWait) await PollingThread.LeaveAsync();
+        }
+    }
+
+    /// <summary>An asynchronous read would need the thread pool, which the program around the node may block.</summary>
+    private void ReadOnOwnThread(IHandleEventListener reader)
+    {
+        do
+        {
+            Deliver(reader);
+            if (_transport.Load.WaitForRoomAsync() is { IsCompleted: false } room) Task.WaitAny(room, Closed);
+        }
+        while (_received.Fill());
+    }
+
+    private void Deliver(IHandleEventListener reader)
+    {
+        var frames = _received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes);
         EventLoop.Lend();
         try
         {

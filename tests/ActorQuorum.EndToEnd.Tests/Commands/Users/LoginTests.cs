@@ -44,8 +44,8 @@ public sealed class LoginTests
         first.Events[0].Kv.Key.ShouldBe(put.Key);
 
         await using var refused = wrong.WatchAsync(new() { Key = put.Key }, TimeSpan.FromMinutes(1), default).GetAsyncEnumerator();
-        var error = await Should.ThrowAsync<CallFailedException>(() => refused.MoveNextAsync().AsTask());
-        error.Failure.ShouldBe(CallFailure.Refused);
+        var error = await Should.ThrowAsync<QuorumException>(() => refused.MoveNextAsync().AsTask());
+        error.Error.ShouldBe(QuorumError.Refused);
         error.Message.ShouldContain("authentication failed");
     }
 

@@ -1,0 +1,31 @@
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.Stores;
+
+/// <summary>A base for gateways that change some requests, and leave the rest to another gateway.</summary>
+internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
+{
+    public long Term => inner.Term;
+
+    public ulong ClusterId => inner.ClusterId;
+
+    public QuorumException? Outage => inner.Outage;
+
+    public TimeSpan LeaveTimeout => inner.LeaveTimeout;
+
+    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) => inner.KeepAliveWithoutPool(id, timeout, done);
+
+    public virtual Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        inner.ProposeAsync(command, cancellationToken);
+
+    public virtual Task<CommandResult> QueryAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        inner.QueryAsync(query, consistency, cancellationToken);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        WatchAsync(keys, fromRevision, WatchKind.Ordinary, cancellationToken);
+
+    public virtual IAsyncEnumerable<StoreChanges> WatchAsync(
+        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
+        inner.WatchAsync(keys, fromRevision, kind, cancellationToken);
+}

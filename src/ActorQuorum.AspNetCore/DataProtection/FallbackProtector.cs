@@ -1,0 +1,28 @@
+using System.Security.Cryptography;
+using Microsoft.AspNetCore.DataProtection;
+
+namespace ActorQuorum.AspNetCore.DataProtection;
+
+/// <summary>Protects with the application's current name, and also reads what was protected with its former one.</summary>
+internal sealed class FallbackProtector(IPersistedDataProtector current, IPersistedDataProtector former) : IPersistedDataProtector
+{
+    public IDataProtector CreateProtector(string purpose) => new FallbackProtector(
+        (IPersistedDataProtector)current.CreateProtector(purpose), (IPersistedDataProtector)former.CreateProtector(purpose));
+
+    public byte[] Protect(byte[] plaintext) => current.Protect(plaintext);
+
+    public byte[] Unprotect(byte[] protectedData) => DangerousUnprotect(protectedData, ignoreRevocationErrors: false, out _, out _);
+
+    public byte[] DangerousUnprotect(byte[] protectedData, bool ignoreRevocationErrors, out bool requiresMigration, out bool wasRevoked)
+    {
+        try
+        {
+            return current.DangerousUnprotect(protectedData, ignoreRevocationErrors, out requiresMigration, out wasRevoked);
+        }
+        catch (CryptographicException)
+        {
+            requiresMigration = true;
+            return former.DangerousUnprotect(protectedData, ignoreRevocationErrors, out _, out wasRevoked);
+        }
+    }
+}

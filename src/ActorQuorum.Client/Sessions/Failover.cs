@@ -1,0 +1,248 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Client.Sessions;
+
+internal enum ProbeResult
+{
+    Ready,
+    Leaderless,
+
+    /// <summary>The node may be busy or paused.</summary>
+    TimedOut,
+    Unreachable,
+}
+
+/// <summary>The next action that a <see cref="Failover"/> asks of its session.</summary>
+internal abstract record Step
+{
+    public sealed record Send(Endpoint Endpoint) : Step;
+
+    /// <summary>Ask for the status, because a paused node still accepts connections.</summary>
+    public sealed record Probe(Endpoint Endpoint, TimeSpan Timeout) : Step;
+
+    /// <summary>Wait, because every endpoint has failed.</summary>
+    public sealed record Pause(TimeSpan Time) : Step;
+
+    public sealed record GiveUp(CallFailedException Failure) : Step;
+}
+
+/// <summary>
+/// The policy for every call and stream of a client: where it goes next, when it is repeated, and with which error it ends. Results go in,
+/// and steps come out. The <see cref="Session"/> does the I/O.
+/// </summary>
+/// <remarks>
+/// A round offers the call to each endpoint. It has up to three passes: the endpoints that answer a quick probe, those that need a longer
+/// one, and those without a leader. A pause with jitter follows each round.
+/// </remarks>
+/// <param name="rules">The kind of call, and its deadline.</param>
+/// <param name="session">Supplies the order of the endpoints.</param>
+/// <param name="clock">Measures the time since <see cref="Deadline.StartedAt"/>.</param>
+internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProvider clock)
+{
+    /// <summary>The least time that a round gets.</summary>
+    private static readonly TimeSpan s_minRound = TimeSpan.FromMilliseconds(200);
+
+    private Endpoint? _next = rules.First;
+    private long _startedAt = rules.Deadline.StartedAt;
+    private int _attempts;
+    private Round? _round;
+    private Round? _previousRound;
+    private Backoff? _pauses;
+    private Endpoint? _lastFailed;
+    private CallFailedException? _lastFailure;
+    private CallFailedException? _final;
+    private bool _hasProgressed;
+
+    private enum Pass
+    {
+        Quick,
+        Slow,
+        Leaderless,
+    }
+
+    /// <summary>The failure of an attempt that may have had an effect, if the call is a numbered write.</summary>
+    public CallFailedException? Unanswered { get; private set; }
+
+    /// <summary>Why all endpoints have failed in the last round that is complete.</summary>
+    public CallFailedException? Outage { get; private set; }
+
+    private bool IsStream => rules.Repetition == Repetition.Stream;
+
+    private TimeSpan Elapsed => clock.GetElapsedTime(_startedAt);
+
+    private TimeSpan Limit => rules.Deadline.Timeout == Timeout.InfiniteTimeSpan ? TimeSpan.MaxValue : rules.Deadline.Timeout;
+
+    /// <summary>A call needs no probe if it has nowhere else to go. A stream does, because it has no deadline.</summary>
+    private bool NeedsProbes => !rules.SkipsProbes && (IsStream || session.Count > 1);
+
+    public Step Next()
+    {
+        if (_final is not null) return new Step.GiveUp(_final);
+        if (Unanswered is not null && Elapsed >= Limit) return new Step.GiveUp(Conclude());
+        if (_next is { } chosen) return Send(chosen);
+        if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRound / 2) > Limit && Unanswered is null)
+            return new Step.GiveUp(Conclude());
+
+        var round = _round ??= BeginRound();
+        if (round.Waiting.Count == 0 && round.Pass == Pass.Quick) round.Begin(Pass.Slow, round.Slow);
+        if (round.Waiting.Count == 0 && round.Pass == Pass.Slow) round.Begin(Pass.Leaderless, round.Leaderless);
+        if (!round.Waiting.TryDequeue(out var endpoint)) return EndRound(round);
+        return NeedsProbes && round.Pass != Pass.Leaderless ? new Step.Probe(endpoint, GetProbeTimeout(round.Pass)) : Send(endpoint);
+    }
+
+    public void OnProbed(Endpoint endpoint, ProbeResult result, CallFailedException? failure)
+    {
+        // A node without a leader holds a request until it finds one, so it is tried last.
+        if (result == ProbeResult.Ready) _next = endpoint;
+        else if (result == ProbeResult.Leaderless) _round!.Leaderless.Enqueue(endpoint);
+        else if (result == ProbeResult.TimedOut && _round!.Pass == Pass.Quick && !IsStream) _round.Slow.Enqueue(endpoint);
+        else Record(failure!);
+    }
+
+    /// <summary>The stream's current attempt works.</summary>
+    public void OnProgress() => _hasProgressed = true;
+
+    public void OnFailed(Endpoint endpoint, CallFailedException failure)
+    {
+        if (_hasProgressed) Restart();
+        if (rules.Repetition == Repetition.Numbered && IsFinalForWrite(failure))
+        {
+            // The session has forgotten whether the earlier attempt took effect.
+            var isInDoubt = Unanswered is not null && failure.Message == EtcdErrors.SessionExpired;
+            _final = isInDoubt ? new(CallFailure.AnswerLost, failure.Message, failure) { Address = failure.Address } : failure;
+            return;
+        }
+
+        if (rules.Repetition == Repetition.Numbered && failure.MayHaveEffect) Unanswered = failure;
+        if (Unanswered is null && !CanRepeat(failure)) _final = failure;
+
+        // The first attempt can precede its round, which then leaves that endpoint out.
+        _round ??= new(session.InOrder().Where(other => other != endpoint), startedAfter: TimeSpan.Zero);
+        _lastFailed = endpoint;
+        Record(failure);
+    }
+
+    private bool CanRepeat(CallFailedException failure) => failure.Failure switch
+    {
+        CallFailure.NotSent or CallFailure.NotTaken => true,
+        CallFailure.WrongEndpoint => !IsStream,
+        CallFailure.Unavailable or CallFailure.AnswerLost => rules.Repetition != Repetition.AfterNoEffect,
+        _ => false,
+    };
+
+    private bool IsFinalForWrite(CallFailedException failure) =>
+        failure.IsFromStateMachine || failure.HasTakenEffect || failure.Message == EtcdErrors.SessionExpired
+        || (rules.IsNewMethod && failure.LacksMethod);
+
+    private Step.Send Send(Endpoint endpoint)
+    {
+        _next = null;
+        _attempts++;
+        return new(endpoint);
+    }
+
+    private void Record(CallFailedException failure)
+    {
+        _lastFailure = failure;
+        _round!.Failures.Add(failure);
+    }
+
+    private void Restart()
+    {
+        _hasProgressed = false;
+        _startedAt = clock.GetTimestamp();
+        _round = null;
+        _pauses?.Reset();
+    }
+
+    /// <summary>The session orders the endpoints by their calls. A stream remembers its own failure.</summary>
+    private Round BeginRound() =>
+        new(IsStream ? session.InOrder().OrderBy(endpoint => endpoint == _lastFailed) : session.InOrder(), Elapsed);
+
+    /// <summary>A probe gets only a share of the time, so that a hung endpoint leaves some for the others.</summary>
+    private TimeSpan GetProbeTimeout(Pass pass)
+    {
+        var left = IsStream ? Limit : TimeSpan.FromTicks(Math.Max((Limit - Elapsed).Ticks, TimeSpan.TicksPerMillisecond));
+        var share = left / (session.Count + 1);
+        return pass == Pass.Slow || share < session.ProbeTimeout ? share : session.ProbeTimeout;
+    }
+
+    private Step EndRound(Round round)
+    {
+        var earlierOutage = Outage;
+        if (!round.Failures.Exists(failure => failure.Failure is CallFailure.Refused or CallFailure.WrongEndpoint))
+            Outage = CallFailedException.Combine(round.Failures);
+        round.Earlier = _previousRound?.Failures;
+        _previousRound = round;
+        _round = null;
+
+        var pause = (_pauses ??= Backoff.Quick()).Next();
+        var continues = IsStream ? Elapsed <= Limit
+            : Unanswered is not null ? Elapsed + (2 * pause) < Limit
+            : MayHelpToRepeat(round, earlierOutage) && HasTimeForRound(round, pause, isFirst: earlierOutage is null);
+        return continues ? new Step.Pause(pause) : new Step.GiveUp(Conclude());
+    }
+
+    /// <summary>A node that stops during the handshake looks like a mismatch of TLS settings, but only once.</summary>
+    private bool MayHelpToRepeat(Round round, CallFailedException? earlierOutage) =>
+        !session.TriesOnce && round.Refusal is null && Outage!.IsTemporary && !(Outage.IsTlsError && earlierOutage is { IsTlsError: true });
+
+    /// <summary>A round that the deadline cuts short would hide the cause, and could leave the outcome of a write unknown.</summary>
+    private bool HasTimeForRound(Round last, TimeSpan pause, bool isFirst)
+    {
+        // The first round is no measure for failed connections, because it includes the start of the client.
+        var expected = isFirst && Outage!.IsUnreachable ? TimeSpan.Zero : 1.25 * (Elapsed - last.StartedAfter);
+        return Elapsed + pause + expected + s_minRound <= Limit;
+    }
+
+    private CallFailedException Conclude()
+    {
+        if (Unanswered is null)
+            return _previousRound!.Refusal ?? CallFailedException.Combine(_previousRound.Failures, _previousRound.Earlier);
+        if (_attempts == 1 && _lastFailure == Unanswered) return Unanswered;
+        var reason = $"no answer within {Deadline.Format(Limit)}, despite retries (the last one: {_lastFailure!.Message})";
+        return new(CallFailure.AnswerLost, reason, Unanswered) { Address = Unanswered.Address };
+    }
+
+    private sealed class Round(IEnumerable<Endpoint> endpoints, TimeSpan startedAfter)
+    {
+        public TimeSpan StartedAfter => startedAfter;
+
+        public Pass Pass { get; private set; }
+
+        public Queue<Endpoint> Waiting { get; private set; } = new(endpoints);
+
+        public Queue<Endpoint> Slow { get; } = [];
+
+        public Queue<Endpoint> Leaderless { get; } = [];
+
+        public List<CallFailedException> Failures { get; } = [];
+
+        /// <summary>The failures of the round before this one.</summary>
+        public List<CallFailedException>? Earlier { get; set; }
+
+        public CallFailedException? Refusal => Failures.Find(failure => failure.Failure == CallFailure.WrongEndpoint);
+
+        public void Begin(Pass pass, Queue<Endpoint> endpoints)
+        {
+            Pass = pass;
+            Waiting = endpoints;
+        }
+    }
+}
+
+/// <summary>The facts about a session that a <see cref="Failover"/> needs.</summary>
+internal interface IEndpointOrder
+{
+    int Count { get; }
+
+    /// <summary>The time for a quick probe.</summary>
+    TimeSpan ProbeTimeout { get; }
+
+    /// <summary>Whether each endpoint is tried only once, even if there is time left.</summary>
+    bool TriesOnce { get; }
+
+    IEnumerable<Endpoint> InOrder();
+}

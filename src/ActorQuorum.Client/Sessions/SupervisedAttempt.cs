@@ -1,0 +1,150 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Scheduling;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Sessions;
+
+/// <summary>Watches over one attempt of a call that is safe to repeat, in case its node hangs or has lost its leader.</summary>
+/// <remarks>
+/// If the endpoint fails its check while another one passes, the attempt fails. If it passes, the call may still be stuck, because the
+/// check can have reached another node behind the same address. Or the call is merely slow. So it keeps running, copies are sent beside
+/// it, and the first answer counts. A large response ends the copies, which would take half of a slow link.
+/// </remarks>
+internal sealed class SupervisedAttempt<T>(
+    Session session, Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules)
+{
+    /// <summary>A further copy replaces the oldest one, which may be stuck at the same node as the call.</summary>
+    private const int MaxCopies = 2;
+
+    /// <summary>At an address that is not known to have several nodes, a copy waits for this share of the timeout.</summary>
+    private const double DoubtfulCopyAfter = 0.2;
+
+    /// <summary>After this time without an answer, the checks and copies begin.</summary>
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan s_minCopyPause = TimeSpan.FromMilliseconds(500);
+
+    private readonly int _generation = endpoint.Link.Generation;
+    private readonly bool _knewNode = endpoint.Health.KnowsNode;
+    private volatile AsyncUnaryCall<T>? _original;
+    private volatile bool _hasPassedCheck;
+    private volatile bool _hasSentCopy;
+
+    private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
+
+    /// <exception cref="CallFailedException">The attempt has failed, or is given up.</exception>
+    public async Task<T> RunAsync(CancellationToken cancellationToken)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        var call = endpoint.CallWithLoginAsync((node, options) => _original = start(node, options), rules.Deadline, ended.Token);
+        await ((Task)call).WaitAsync(s_patience, Scheduler.Time, CancellationToken.None).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            return await (call.IsCompleted ? call : SuperviseAsync(call, ended)).AnyContext();
+        }
+        catch (OperationCanceledException)
+        {
+            // The exception must name the caller's token, and not the linked one.
+            cancellationToken.ThrowIfCancellationRequested();
+            throw;
+        }
+    }
+
+    private async Task<T> SuperviseAsync(Task<T> call, CancellationTokenSource ended)
+    {
+        var decided = new TaskCompletionSource<T>(Scheduler.ContinueLater);
+        var helpers = Task.WhenAll(CheckAsync(decided, ended.Token), SendCopiesAsync(decided, ended.Token));
+        var first = await Task.WhenAny(call, decided.Task).AnyContext();
+        await ended.SignalAsync().AnyContext();
+        await Task.WhenAll(call, helpers).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        try
+        {
+            return await first.AnyContext();
+        }
+        catch (Exception e) when (_hasSentCopy && rules.Repetition == Repetition.Numbered
+            && e is CallFailedException { IsFromStateMachine: false } or ObjectDisposedException)
+        {
+            // The error says nothing about the other copies.
+            throw new CallFailedException(CallFailure.AnswerLost, e.Message, e) { Address = endpoint.Address };
+        }
+    }
+
+    /// <summary>Fails the attempt as soon as only other endpoints are healthy.</summary>
+    private async Task CheckAsync(TaskCompletionSource<T> decided, CancellationToken ended)
+    {
+        var pauses = Backoff.Quick();
+        while (!await IsAnotherBetterAsync().WaitAsync(ended).AnyContext())
+            await Task.Delay(_hasPassedCheck ? s_patience : pauses.Next(), Scheduler.Time, ended).AnyContext();
+        decided.TrySetException(
+            new CallFailedException(CallFailure.AnswerLost, "the node hangs, or has no leader") { Address = endpoint.Address });
+    }
+
+    private async Task<bool> IsAnotherBetterAsync()
+    {
+        _hasPassedCheck = await endpoint.Health.CheckAsync().AnyContext();
+        if (_hasPassedCheck) return false;
+        var others = session.Endpoints.Where(other => other != endpoint).Select(other => other.Health.CheckAsync());
+        return (await Task.WhenAll(others).AnyContext()).Contains(true);
+    }
+
+    private async Task SendCopiesAsync(TaskCompletionSource<T> decided, CancellationToken ended)
+    {
+        if (rules.Supervision != Supervision.Copies) return;
+        Queue<CancellationTokenSource> copies = [];
+        while (!ended.IsCancellationRequested)
+        {
+            var pause = s_minCopyPause / 4;
+            if (!IsResponseArriving && MayReachAnotherNode() && session.TryBeginCopy())
+            {
+                if (copies.Count == MaxCopies) await EndAsync(copies.Dequeue()).AnyContext();
+                var copy = new CancellationTokenSource();
+                copies.Enqueue(copy);
+                _ = SendCopyAsync(decided, copy.Token);
+
+                // Later copies get more time, in case the link is slow.
+                pause = TimeSpan.FromTicks(Math.Max(s_minCopyPause.Ticks, rules.Deadline.Elapsed.Ticks / 4));
+            }
+
+            await Task.Delay(pause, Scheduler.Time, ended).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        foreach (var copy in copies) await EndAsync(copy).AnyContext();
+
+        static async Task EndAsync(CancellationTokenSource copy)
+        {
+            using (copy) await copy.SignalAsync().AnyContext();
+        }
+    }
+
+    private bool MayReachAnotherNode()
+    {
+        var isInDoubt = !_knewNode || _generation != endpoint.Link.Generation;
+        var hasWaited = rules.Deadline.Elapsed >= rules.Deadline.Timeout * DoubtfulCopyAfter;
+        return endpoint.Health.HasSeveralNodes || (isInDoubt && hasWaited && _hasPassedCheck);
+    }
+
+    private async Task SendCopyAsync(TaskCompletionSource<T> decided, CancellationToken cancellationToken)
+    {
+        _hasSentCopy = true;
+        try
+        {
+            endpoint.Login?.PassOverSlowAttempt(endpoint.Calls);
+            decided.TrySetResult(await endpoint.CallWithLoginAsync(start, rules.Deadline, cancellationToken).AnyContext());
+        }
+        catch (CallFailedException e) when (e.Failure == CallFailure.Refused && !IsDueToOriginal(e))
+        {
+            decided.TrySetException(e);
+        }
+        catch (Exception e) when (e is CallFailedException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The call itself, or another copy, can still get an answer.
+        }
+        finally
+        {
+            session.EndCopy();
+        }
+    }
+
+    /// <summary>Whether the original may have taken the room for this call, or a result that was too large to keep.</summary>
+    private static bool IsDueToOriginal(CallFailedException e) => e.Status?.StatusCode == StatusCode.ResourceExhausted || e.HasTakenEffect;
+}

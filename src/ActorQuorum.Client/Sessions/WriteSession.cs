@@ -1,0 +1,39 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Client.Sessions;
+
+/// <summary>Numbers the writes of one client (dissertation §6.3).</summary>
+/// <param name="since">A log index that was committed before the first write.</param>
+internal sealed class WriteSession(long since)
+{
+    private readonly long _id = (long)Scheduler.NewId();
+    private readonly Lock _gate = new();
+    private readonly LinkedList<long> _unfinished = new();
+    private long _nextNumber;
+
+    /// <summary>Numbers a new write. Dispose the result when the write will not be repeated any more.</summary>
+    public Write Begin()
+    {
+        var bytes = new byte[WriteNumber.SizeBytes];
+        lock (_gate)
+        {
+            var place = _unfinished.AddLast(_nextNumber++);
+            new WriteNumber(_id, place.Value, _unfinished.First!.Value, since).WriteTo(bytes);
+            return new(this, place, bytes);
+        }
+    }
+
+    internal sealed class Write(WriteSession session, LinkedListNode<long> place, byte[] bytes) : IDisposable
+    {
+        public WriteSession Session => session;
+
+        /// <summary>The encoded number.</summary>
+        public byte[] Bytes => bytes;
+
+        public void Dispose()
+        {
+            lock (session._gate) place.List?.Remove(place);
+        }
+    }
+}

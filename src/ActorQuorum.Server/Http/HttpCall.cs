@@ -1,0 +1,47 @@
+using System.IO.Pipelines;
+using System.Net;
+using ActorQuorum.Server.Buffers;
+using ActorQuorum.Server.Calls;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Primitives;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>A call that has arrived over HTTP, as gRPC or as JSON. It is a feature of its request.</summary>
+internal sealed class HttpCall(HttpContext http) : ClientCall
+{
+    public HttpContext Http => http;
+
+    public override CancellationToken Aborted
+    {
+        get => http.RequestAborted;
+        set => http.RequestAborted = value;
+    }
+
+    public override PipeWriter Body => http.Response.BodyWriter;
+
+    public override IPEndPoint? Client => http.Connection.RemoteIpAddress is { } address ? new(address, http.Connection.RemotePort) : null;
+
+    public override IPEndPoint? Server => http.Connection.LocalIpAddress is { } address ? new(address, http.Connection.LocalPort) : null;
+
+    /// <summary>A local client that connects to the node's external address has that address as its source, and not loopback.</summary>
+    public override bool IsLocal =>
+        http.Connection.RemoteIpAddress is not { } remote
+        || IPAddress.IsLoopback(remote.IsIPv4MappedToIPv6 ? remote.MapToIPv4() : remote)
+        || remote.Equals(http.Connection.LocalIpAddress);
+
+    public override bool IsTls => http.Request.IsHttps;
+
+    public override CertificateUser? Certificate => http.Features.Get<CertificateUser>();
+
+    public static HttpCall Of(HttpContext http) =>
+        (HttpCall)(http.Features[typeof(HttpCall)] ??= new HttpCall(http));
+
+    public override StringValues GetHeader(string name) => http.Request.Headers[name];
+
+    public override void KeepUntilEnd(IDisposable resource) => http.Response.RegisterForDispose(resource);
+
+    public override IDisposable? ExemptBuffers(long sizeBytes) => ConnectionMemory.Exempt(http, sizeBytes);
+
+    public override void Abort() => http.Abort();
+}

@@ -1,0 +1,196 @@
+using System.Security.Cryptography;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Etcd.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Auth.Stored;
+using Google.Protobuf;
+using Grpc.Core;
+using Kind = ActorQuorum.StateMachine.Auth.Stored.AuthChange.Types.Kind;
+
+namespace ActorQuorum.Server.Auth;
+
+/// <summary>etcd's Auth service. Passwords are hashed on this node, so they never reach other nodes or the log.</summary>
+internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQueue passwords) : Etcd.Wire.Auth.AuthBase
+{
+    private const int TokenKeyBytes = 32;
+
+    private readonly VerifiedPasswords _verified = new();
+
+    public override async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, ServerCallContext context)
+    {
+        try
+        {
+            return await LogInAsync(request, context);
+        }
+        catch (QuorumException error)
+        {
+            throw ErrorTable.TryAgain(ErrorTable.ToStatus(error.Error)).ToException();
+        }
+    }
+
+    public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context)
+    {
+        var key = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(TokenKeyBytes));
+        return new() { Header = await ChangeAsync(new() { Kind = Kind.Enable, Secret = key }, context) };
+    }
+
+    public override async Task<AuthDisableResponse> AuthDisable(AuthDisableRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.Disable }, context) };
+
+    public override async Task<AuthStatusResponse> AuthStatus(AuthStatusRequest request, ServerCallContext context)
+    {
+        var (auth, header) = await ReadAsRootAsync(context);
+        return new() { Header = header, Enabled = auth.IsEnabled, AuthRevision = (ulong)auth.Revision };
+    }
+
+    public override async Task<AuthUserAddResponse> UserAdd(AuthUserAddRequest request, ServerCallContext context)
+    {
+        var hasNoPassword = request.Options is { NoPassword: true };
+        if (!hasNoPassword) RejectHashedPassword(request.Password, request.HashedPassword);
+        var hash = hasNoPassword ? ByteString.Empty : await HashAsync(request.Password, context);
+        return new()
+        {
+            Header = await ChangeAsync(
+                new() { Kind = Kind.AddUser, User = request.Name, Secret = hash, NoPassword = hasNoPassword }, context),
+        };
+    }
+
+    public override async Task<AuthUserGetResponse> UserGet(AuthUserGetRequest request, ServerCallContext context)
+    {
+        var (auth, header) = await ReadAsync(context);
+        var caller = access.GetCaller(context);
+        if (AccessRules.CheckRoot(auth, caller) is { } refusal && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
+            throw refusal.ToException();
+        var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRefusal.UserNotFound.ToException();
+        return new() { Header = header, Roles = { user.Roles } };
+    }
+
+    public override async Task<AuthUserListResponse> UserList(AuthUserListRequest request, ServerCallContext context)
+    {
+        var (auth, header) = await ReadAsRootAsync(context);
+        return new() { Header = header, Users = { auth.Users.Keys } };
+    }
+
+    public override async Task<AuthUserDeleteResponse> UserDelete(AuthUserDeleteRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.DeleteUser, User = request.Name }, context) };
+
+    public override async Task<AuthUserChangePasswordResponse> UserChangePassword(
+        AuthUserChangePasswordRequest request, ServerCallContext context)
+    {
+        RejectHashedPassword(request.Password, request.HashedPassword);
+
+        // As in etcd, the user cannot log in after a change to an empty password.
+        var hash = request.Password.Length == 0 ? ByteString.Empty : await HashAsync(request.Password, context);
+        return new() { Header = await ChangeAsync(new() { Kind = Kind.SetPassword, User = request.Name, Secret = hash }, context) };
+    }
+
+    public override async Task<AuthUserGrantRoleResponse> UserGrantRole(AuthUserGrantRoleRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.GrantRole, User = request.User, Role = request.Role }, context) };
+
+    public override async Task<AuthUserRevokeRoleResponse> UserRevokeRole(AuthUserRevokeRoleRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.RevokeRole, User = request.Name, Role = request.Role }, context) };
+
+    public override async Task<AuthRoleAddResponse> RoleAdd(AuthRoleAddRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.AddRole, Role = request.Name }, context) };
+
+    public override async Task<AuthRoleGetResponse> RoleGet(AuthRoleGetRequest request, ServerCallContext context)
+    {
+        var (auth, header) = await ReadAsync(context);
+        var caller = access.GetCaller(context);
+        if (AccessRules.CheckRoot(auth, caller) is { } refusal
+            && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
+            throw refusal.ToException();
+        var role = auth.Roles.GetValueOrDefault(request.Role) ?? throw AuthRefusal.RoleNotFound.ToException();
+        var permissions = role.Name == AuthRole.Root ? [new(KeyAccess.ReadWrite, new(default, new byte[1]))] : role.Permissions;
+        return new() { Header = header, Perm = { permissions.Select(ToWire) } };
+    }
+
+    public override async Task<AuthRoleListResponse> RoleList(AuthRoleListRequest request, ServerCallContext context)
+    {
+        var (auth, header) = await ReadAsRootAsync(context);
+        return new() { Header = header, Roles = { auth.Roles.Keys } };
+    }
+
+    public override async Task<AuthRoleDeleteResponse> RoleDelete(AuthRoleDeleteRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.DeleteRole, Role = request.Role }, context) };
+
+    public override async Task<AuthRoleGrantPermissionResponse> RoleGrantPermission(
+        AuthRoleGrantPermissionRequest request, ServerCallContext context) => new()
+    {
+        Header = await ChangeAsync(
+            new()
+            {
+                Kind = Kind.GrantPermission,
+                Role = request.Name,
+                Permission = request.Perm is { } permission
+                    ? ToStored(permission.Key, permission.RangeEnd, (int)permission.PermType)
+                    : null,
+            },
+            context),
+    };
+
+    public override async Task<AuthRoleRevokePermissionResponse> RoleRevokePermission(
+        AuthRoleRevokePermissionRequest request, ServerCallContext context) => new()
+    {
+        Header = await ChangeAsync(
+            new() { Kind = Kind.RevokePermission, Role = request.Role, Permission = ToStored(request.Key, request.RangeEnd, access: 0) },
+            context),
+    };
+
+    /// <summary>Older members cannot verify a bcrypt hash from the log. As in etcd, a plain password takes precedence.</summary>
+    private static void RejectHashedPassword(string password, string hashedPassword)
+    {
+        if (password.Length == 0 && hashedPassword.Length > 0) throw ErrorTable.HashedPassword.ToException();
+    }
+
+    private static StoredPermission ToStored(ByteString key, ByteString rangeEnd, int access) =>
+        new() { Key = key, RangeEnd = rangeEnd, Access = access };
+
+    private static Permission ToWire(KeyPermission permission) => new()
+    {
+        PermType = (Permission.Types.Type)permission.Access,
+        Key = UnsafeByteOperations.UnsafeWrap(permission.Interval.Start),
+        RangeEnd = UnsafeByteOperations.UnsafeWrap(permission.Interval.RangeEnd),
+    };
+
+    private async Task<AuthenticateResponse> LogInAsync(AuthenticateRequest request, ServerCallContext context)
+    {
+        // Without a leader, use the local state, so that operators can still log in and repair the cluster. The exception is a node
+        // that is still replaying its log, because it has not loaded the users yet.
+        var knowsUsers = access.State != AuthState.Locked;
+        var (auth, header) = node.Status.Leader.IsNone && knowsUsers ? (access.State, node.Header()) : await ReadAsync(context);
+        if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();
+
+        var user = auth.Users.GetValueOrDefault(request.Name);
+        var isCorrect = await passwords.RunAsync(() => _verified.Matches(user, request.Password), context.CancellationToken);
+        return isCorrect && user is not null
+            ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }
+            : throw AuthRefusal.LoginFailed.ToException();
+    }
+
+    private async Task<ByteString> HashAsync(string password, ServerCallContext context) =>
+        UnsafeByteOperations.UnsafeWrap(await passwords.RunAsync(() => PasswordHash.Create(password), context.CancellationToken));
+
+    private async Task<ResponseHeader> ChangeAsync(AuthChange change, ServerCallContext context)
+    {
+        var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Auth, change, access.GetCaller(context)), context);
+        return node.HeaderAt((await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Revision);
+    }
+
+    /// <summary>Reads the users and roles linearizably.</summary>
+    private async Task<(AuthState Auth, ResponseHeader Header)> ReadAsync(ServerCallContext context)
+    {
+        var result = await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+        return (access.State, node.HeaderAt(result.Revision));
+    }
+
+    private async Task<(AuthState Auth, ResponseHeader Header)> ReadAsRootAsync(ServerCallContext context)
+    {
+        var (auth, header) = await ReadAsync(context);
+        CallAccess.ThrowIf(AccessRules.CheckRoot(auth, access.GetCaller(context)));
+        return (auth, header);
+    }
+}

@@ -1,0 +1,234 @@
+using System.Collections.Frozen;
+using System.Net;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Operations;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+
+namespace ActorQuorum.Server.Auth;
+
+/// <summary>
+/// Identifies the user of each gRPC or JSON call, and authorizes the calls that the state machine does not check. While
+/// authentication is disabled, it rejects only administrative calls from other machines.
+/// </summary>
+internal sealed class CallAccess(
+    IQuorumNode node, TimeProvider time, Func<IPEndPoint?, bool>? isAdminAddress = null, ILogger? log = null, StartupGate? startup = null)
+{
+    private const string Bearer = "Bearer ";
+
+    private static readonly FrozenDictionary<string, Rule>.AlternateLookup<ReadOnlySpan<char>> s_services = new Dictionary<string, Rule>
+    {
+        ["/etcdserverpb.KV"] = Rule.Data,
+        ["/etcdserverpb.Watch"] = Rule.Data,
+        ["/etcdserverpb.Lease"] = Rule.Data,
+        ["/v3lockpb.Lock"] = Rule.Data,
+        ["/v3electionpb.Election"] = Rule.Data,
+        ["/actorquorum.v1.Writes"] = Rule.Data,
+        ["/actorquorum.v1.Calls"] = Rule.Data,
+        ["/actorquorum.v1.Overview"] = Rule.AnyUser,
+        ["/etcdserverpb.Auth"] = Rule.UserChange,
+        ["/etcdserverpb.Cluster"] = Rule.MemberChange,
+    }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
+
+    private readonly IServedNode? _node = IServedNode.Of(node);
+    private readonly UnknownUserLog _unknownUsers = new(log ?? NullLogger.Instance, time);
+
+    private enum Rule
+    {
+        /// <summary>
+        /// The default. Only root may call the method. While authentication is disabled, the call must come from the node's own
+        /// machine.
+        /// </summary>
+        Administration = 0,
+
+        /// <summary>Like <see cref="Administration"/>, but checked later, by <see cref="CheckMemberChangeAsync"/>.</summary>
+        MemberChange,
+
+        /// <summary>
+        /// Like <see cref="Administration"/>, but also allowed at the client address. The server must check the call, because the
+        /// state machine permits everything while authentication is disabled. The state machine checks it again, because this node's
+        /// users may be stale.
+        /// </summary>
+        UserChange,
+
+        Root,
+
+        AnyUser,
+
+        /// <summary>The service checks the call itself, if necessary.</summary>
+        CheckedByService,
+
+        /// <summary>A key, lease or lock operation, which the state machine authorizes.</summary>
+        Data,
+    }
+
+    /// <summary>The users and roles, as this node has applied them.</summary>
+    public AuthState State => _node?.Auth ?? AuthState.Initial;
+
+    public AuthTokens Tokens { get; init; } = new(time);
+
+    public bool AllowsRemoteAdministration { get; init; }
+
+    /// <summary>Read this before a call is checked, because the node can catch up between the check and the response.</summary>
+    public EarlyRefusals EarlyRefusals => new(IsStarting ? State : null);
+
+    private bool IsStarting => startup is { IsStarting: true };
+
+    /// <summary>Whether a method works on keys, leases or locks.</summary>
+    public static bool IsDataCall(string method) => GetRule(null, method) == Rule.Data;
+
+    public static bool IsLogin(IMethod method) => method.FullName == "/etcdserverpb.Auth/Authenticate";
+
+    /// <summary>Returns the authenticated user, to be included in the command or query.</summary>
+    /// <exception cref="RpcException">The token is invalid.</exception>
+    public Caller GetCaller(ServerCallContext context) => GetCaller(State, context);
+
+    /// <summary>Whether authentication is enabled and the request has neither a valid token nor a user's certificate.</summary>
+    public bool NeedsLogin(ClientCall call)
+    {
+        var auth = State;
+        if (!auth.IsEnabled) return false;
+        if (FindToken(call) is { } token) return Tokens.Find(auth, token) is null;
+        return call.Certificate is not { } certificate || !auth.Users.ContainsKey(certificate.Name);
+    }
+
+    /// <summary>Checks a call before it reaches its service.</summary>
+    /// <param name="request">The message, or null for a stream of messages.</param>
+    /// <param name="context">The call.</param>
+    /// <exception cref="RpcException">The call is refused.</exception>
+    public void Check(object? request, ServerCallContext context)
+    {
+        // It reveals only a log index, and clients need it at both addresses.
+        if (request is OpenSessionRequest) return;
+        var rule = GetRule(request, context.Method);
+        if (isAdminAddress is not null) CheckAddress(rule, isAdminAddress(ClientCall.Of(context).Server));
+        if (rule is Rule.Data or Rule.CheckedByService or Rule.MemberChange) return;
+        var auth = State;
+        switch (rule)
+        {
+            case Rule.Administration:
+            case Rule.UserChange:
+                CheckAdministration(auth, context);
+                break;
+            case Rule.Root:
+                ThrowIf(AccessRules.CheckRoot(auth, GetCaller(auth, context)));
+                break;
+            case Rule.AnyUser:
+                ThrowIf(AccessRules.CheckUser(auth, GetCaller(auth, context)));
+                break;
+        }
+    }
+
+    /// <summary>
+    /// Authorizes a membership change, which the state machine does not check. A linearizable read comes first, because a node that
+    /// has just joined does not know the users yet.
+    /// </summary>
+    /// <exception cref="RpcException">The caller is not root, or there are no users and the call comes from another machine.</exception>
+    public async Task CheckMemberChangeAsync(ServerCallContext context)
+    {
+        await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+        CheckAdministration(State, context);
+    }
+
+    /// <summary>
+    /// Checks that the caller is authenticated, if authentication is enabled. Local reads need this check too: after a restart, the
+    /// state machine may not yet have reapplied the command that enabled authentication.
+    /// </summary>
+    /// <exception cref="RpcException">The caller is not a user.</exception>
+    public void CheckUser(in Caller caller) => ThrowIf(AccessRules.CheckUser(State, caller));
+
+    /// <summary>Checks whether the user of a call may read all keys of an interval, for example to watch them.</summary>
+    /// <returns>The reason for a refusal, or null.</returns>
+    /// <exception cref="RpcException">The token is invalid.</exception>
+    public Refusal? CheckRead(ServerCallContext context, KeyInterval keys)
+    {
+        var auth = State;
+        return AccessRules.CheckKeys(auth, GetCaller(auth, context), KeyAccess.Read, keys);
+    }
+
+    public static void ThrowIf(Refusal? refusal)
+    {
+        if (refusal is not null) throw refusal.ToException();
+    }
+
+    private static Rule GetRule(object? request, string method)
+    {
+        s_services.TryGetValue(method.AsSpan(0, Math.Max(0, method.LastIndexOf('/'))), out var rule);
+        return rule == Rule.Data ? rule : request switch
+        {
+            StatusRequest or AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Get } => Rule.AnyUser,
+            HashRequest or HashKVRequest or DefragmentRequest => Rule.Root,
+            MemberListRequest or AuthenticateRequest or AuthStatusRequest => Rule.CheckedByService,
+            AuthUserGetRequest or AuthUserListRequest or AuthRoleGetRequest or AuthRoleListRequest => Rule.CheckedByService,
+            _ => rule,
+        };
+    }
+
+    private static void CheckAddress(Rule rule, bool isAdmin)
+    {
+        if (isAdmin && rule == Rule.Data)
+            throw PermissionDenied("this address serves only administrative calls and metrics. Use the client address");
+        if (!isAdmin && rule is Rule.Administration or Rule.MemberChange)
+            throw PermissionDenied(
+                "this node serves administrative calls at another address: see server.admin-address in its configuration");
+    }
+
+    private static RpcException PermissionDenied(string reason) =>
+        new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
+
+    /// <summary>Detects a reverse proxy, which can make a remote client look local.</summary>
+    private static bool IsForwarded(ClientCall call) =>
+        call.GetHeader("X-Forwarded-For").Count > 0 || call.GetHeader("Forwarded").Count > 0
+
+        // ASP.NET Core's middleware for forwarded headers renames X-Forwarded-For when it replaces the client's address.
+        || call.GetHeader("X-Original-For").Count > 0;
+
+    /// <summary>
+    /// etcd's Go client sends <c>token</c>, and other clients send <c>authorization</c>. etcd's JSON gateway also accepts
+    /// <c>grpc-metadata-token</c>.
+    /// </summary>
+    private static string? FindToken(ClientCall call)
+    {
+        var token = call.GetHeader("token");
+        if (token.Count == 0) token = call.GetHeader("authorization");
+        if (token.Count == 0) token = call.GetHeader("grpc-metadata-token");
+        return token.Count == 0 ? null : RemoveScheme(token.ToString());
+    }
+
+    private static string RemoveScheme(string token) => token.StartsWith(Bearer, StringComparison.Ordinal) ? token[Bearer.Length..] : token;
+
+    private void CheckAdministration(AuthState auth, ServerCallContext context)
+    {
+        if (auth.IsEnabled) ThrowIf(AccessRules.CheckRoot(auth, GetCaller(auth, context)));
+        else if (!AllowsRemoteAdministration && (!ClientCall.Of(context).IsLocal || IsForwarded(ClientCall.Of(context))))
+            throw PermissionDenied(
+                "while there are no users, administrative calls work only on the node's own machine. "
+                + "Run the command there, with only this node in --endpoints, or enable authentication");
+    }
+
+    private Caller GetCaller(AuthState auth, ServerCallContext context)
+    {
+        if (!auth.IsEnabled) return default;
+        var call = ClientCall.Of(context);
+        if (FindToken(call) is not { } token) return GetCertifiedCaller(auth, call);
+        if (Tokens.Find(auth, token) is { } caller) return caller;
+        if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name) && !IsStarting)
+            _unknownUsers.Add(name, "token", call.Client?.Address);
+        throw AuthRefusal.BadToken.ToException();
+    }
+
+    /// <summary>Returns the user named in the client certificate. As in etcd, this applies only to calls without a token.</summary>
+    private Caller GetCertifiedCaller(AuthState auth, ClientCall call)
+    {
+        if (call.Certificate is not { } certificate) return default;
+        if (auth.Users.TryGetValue(certificate.Name, out var user)) return user.ToCaller();
+        if (!IsStarting) _unknownUsers.Add(certificate.Name, "certificate", call.Client?.Address);
+        throw AuthRefusal.Denied.ToException();
+    }
+}

@@ -1,0 +1,26 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+
+namespace ActorQuorum.Server.Calls;
+
+internal static class AlarmQuery
+{
+    private static readonly ReadOnlyMemory<byte> s_all = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
+
+    /// <summary>Returns the active alarms from this node's local state, or an empty list if the query fails.</summary>
+    /// <remarks>A node that replays its log reports none, because they may have ended long ago.</remarks>
+    public static async Task<IReadOnlyList<AlarmMember>> ReadAlarmsAsync(this IQuorumNode node, CancellationToken cancellationToken)
+    {
+        if (IServedNode.Of(node)?.Starting is not null) return [];
+        try
+        {
+            var result = await node.QueryAsync(s_all, Consistency.Serializable, cancellationToken);
+            return AlarmResponse.Parser.ParseFrom(result.Payload.Span).Alarms;
+        }
+        catch (QuorumException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,49 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>etcd's ResponseHeader: the cluster and member that answered, the store's revision and the member's term.</summary>
+internal readonly record struct AnswerHeader(ulong ClusterId, ulong MemberId, long Revision, long Term)
+{
+    private const int HeaderField = 1;
+
+    /// <summary>The encoded size of the header, including its field tag and length.</summary>
+    public int FieldSize => (int)WireWriter.LengthFieldSize(MessageSize);
+
+    private int MessageSize =>
+        WireWriter.NumberFieldSize(ClusterId) + WireWriter.NumberFieldSize(MemberId)
+        + WireWriter.NumberFieldSize((ulong)Revision) + WireWriter.NumberFieldSize((ulong)Term);
+
+    public static AnswerHeader Create(NodeStatus node, long revision) => new(node.ClusterId, node.Self.Id.Value, revision, node.Term);
+
+    /// <summary>Avoids building the whole status of a real node.</summary>
+    public static AnswerHeader Create(IQuorumNode node, long revision) => node is IServedNode { View: { } view }
+        ? new(view.ClusterId, view.Self.Value, revision, view.Core.Term)
+        : Create(node.Status, revision);
+
+    public ResponseHeader ToMessage() => new() { ClusterId = ClusterId, MemberId = MemberId, Revision = Revision, RaftTerm = (ulong)Term };
+
+    /// <summary>
+    /// Writes the header as the first field of an answer. <paramref name="destination"/> must have <see cref="FieldSize"/> bytes.
+    /// </summary>
+    public void WriteField(Span<byte> destination)
+    {
+        var writer = new WireWriter(destination);
+        writer.Length(HeaderField, MessageSize);
+        writer.Number(1, ClusterId);
+        writer.Number(2, MemberId);
+        writer.Number(3, Revision);
+        writer.Number(4, Term);
+    }
+}
+
+/// <summary>Creates headers for the services that return generated protobuf messages.</summary>
+internal static class AnswerHeaders
+{
+    public static ResponseHeader HeaderAt(this IQuorumNode node, long revision) => AnswerHeader.Create(node, revision).ToMessage();
+
+    /// <summary>Uses this node's latest revision, for responses that do not come from the store.</summary>
+    public static ResponseHeader Header(this IQuorumNode node) => node.HeaderAt(node.Status.Revision);
+}

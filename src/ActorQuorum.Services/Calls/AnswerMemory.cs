@@ -1,0 +1,84 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Operations;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>Charges large responses to the memory budget until the client has read them.</summary>
+internal sealed class AnswerMemory(MemoryBudget budget, TimeProvider time)
+{
+    /// <summary>A list of keys or leases takes this many times its encoded size once it is parsed.</summary>
+    public const int ListCopies = 4;
+
+    // A message is charged four times its size for JSON, because it is also held as text in a doubling buffer.
+    private const int JsonCopies = 4;
+    private const int JsonLimitBytes = 64 << 20;
+
+    // The text of small keys is several times their size, so JSON is written in pieces much earlier.
+    private const int SmallJsonBytes = 2 << 10;
+
+    private const int MaxWaits = 4;
+
+    public MemoryBudget Budget => budget;
+
+    /// <summary>
+    /// Reserves memory for an encoded response until the call completes. A large one is then sent as a <see cref="ClientCall.LongAnswer"/>.
+    /// </summary>
+    /// <returns>How many bytes of the payload the marshaller must write, or null if there is not enough memory.</returns>
+    public int? TryReserve(ReadOnlyMemory<byte> payload, ClientCall call)
+    {
+        if (payload.Length <= (call.IsJson ? SmallJsonBytes : MemoryBudget.SmallBytes)) return payload.Length;
+        if (!budget.TryTake(payload.Length)) return null;
+        Keep(new(budget, payload.Length), call, payload);
+        return 0;
+    }
+
+    /// <summary>Returns why <see cref="TryReserve"/> has failed for a query.</summary>
+    public Refusal GetRefusal(int sizeBytes) => Refusal.NoMemoryFor(sizeBytes, budget.MaxBytes);
+
+    /// <summary>Waits a moment if the memory is held by clients that may stall. Returns false if another attempt is useless.</summary>
+    public async Task<bool> WaitForStalledAsync(int attempt, CancellationToken cancellationToken)
+    {
+        if (attempt > MaxWaits || !budget.Waits.HasLarge(budget.Account?.Clients ?? budget)) return false;
+        await Task.Delay(ClientWaits.Grace / 2, time, cancellationToken);
+        return true;
+    }
+
+    /// <summary>Reserves memory for a response message until the call completes, which is when the client has read it.</summary>
+    /// <inheritdoc cref="Take"/>
+    public void Reserve(int sizeBytes, ServerCallContext context, Refusal refusal, int copies = 1)
+    {
+        if (Take(sizeBytes, context, refusal, copies) is not { } reservation) return;
+        var call = ClientCall.Of(context);
+        Keep(reservation, call, rest: default);
+        if (call.ExemptBuffers(sizeBytes) is { } exemption) call.KeepUntilEnd(exemption);
+    }
+
+    /// <summary>Reserves memory for a response message until the result is disposed. Returns null for a small response.</summary>
+    /// <exception cref="RpcException">There is not enough memory. The error of a write always says that it took effect.</exception>
+    public MemoryReservation? Take(int sizeBytes, ServerCallContext context, Refusal refusal, int copies = 1)
+    {
+        if (sizeBytes <= MemoryBudget.SmallBytes) return null;
+        var maxBytes = budget.MaxBytes / copies;
+        var isJson = ClientCall.Of(context).IsJson;
+        var maxJsonBytes = Math.Min(JsonLimitBytes, maxBytes / JsonCopies);
+        var neededBytes = (long)sizeBytes * copies * (isJson ? JsonCopies : 1);
+        var canFit = sizeBytes <= (isJson ? maxJsonBytes : maxBytes);
+        if (canFit && budget.TryTake(neededBytes)) return new(budget, neededBytes);
+        if (canFit || refusal == Refusal.AnswerLost) throw refusal.ToException();
+        throw sizeBytes > maxBytes
+            ? Refusal.NoMemoryFor(sizeBytes, maxBytes).ToException()
+            : new Status(
+                StatusCode.InvalidArgument,
+                $"actorquorum: the answer has {sizeBytes} bytes, but this member can convert only {maxJsonBytes} to JSON; use gRPC")
+                .ToException();
+    }
+
+    private static void Keep(MemoryReservation reservation, ClientCall call, ReadOnlyMemory<byte> rest)
+    {
+        call.KeepUntilEnd(reservation);
+        call.Memory = reservation;
+        call.LongAnswer = rest;
+    }
+}

@@ -1,0 +1,62 @@
+using ActorQuorum.Server.Errors;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>Why a call was cancelled.</summary>
+internal enum Interruption
+{
+    None,
+    ByClient,
+    ByDeadline,
+    ByLostLeader,
+}
+
+/// <summary>Turns the exception of any call into its status: for general, direct and streamed gRPC calls, and for JSON.</summary>
+internal sealed class CallErrors(SlowClientGuard clients, ILogger log)
+{
+    /// <summary>Also disconnects a client that has stopped reading.</summary>
+    public RpcException ToRefusal(Exception error, ClientCall call)
+    {
+        if (error is StalledClientException stalled)
+        {
+            clients.Disconnect(call, stalled);
+            return ErrorTable.Cancelled.ToException();
+        }
+
+        var interruption = call.HasLostLeader ? Interruption.ByLostLeader
+            : call.Aborted.IsCancellationRequested ? Interruption.ByClient
+            : call.CancellationToken.IsCancellationRequested ? Interruption.ByDeadline
+            : Interruption.None;
+        return ToRefusal(error, call.Method, interruption, call.IsJson);
+    }
+
+    public RpcException ToRefusal(Exception error, string method, Interruption interruption, bool isJson = false) =>
+        error as RpcException ?? ToStatus(error, method, interruption, isJson).ToException(error);
+
+    private Status ToStatus(Exception error, string method, Interruption interruption, bool isJson)
+    {
+        if (error is QuorumException refusal)
+        {
+            // As in etcd, the Lock and Election services return the store's error message with the code Unknown.
+            return refusal.Error == QuorumError.Refused && method.StartsWith("/v3", StringComparison.Ordinal)
+                ? new(StatusCode.Unknown, refusal.Message)
+                : ErrorTable.ToStatus(refusal.Error);
+        }
+
+        // A cancelled call can throw any exception, for example when it writes to a closed connection.
+        switch (interruption)
+        {
+            case Interruption.ByLostLeader:
+                return ErrorTable.NoLeader;
+            case Interruption.ByClient:
+                return ErrorTable.Cancelled;
+            case Interruption.ByDeadline:
+                return isJson ? ErrorTable.JsonDeadlineExceeded : ErrorTable.DeadlineExceeded;
+            default:
+                log.LogError(error, "{Method} failed with an internal error", method);
+                return ErrorTable.InternalError;
+        }
+    }
+}

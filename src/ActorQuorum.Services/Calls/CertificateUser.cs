@@ -1,0 +1,18 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>A connection feature that holds the user name: the common name of the client certificate.</summary>
+internal sealed record CertificateUser(string Name)
+{
+    private const string CommonName = "2.5.4.3";
+
+    /// <summary>Returns the user of a valid certificate, or null if it has no common name.</summary>
+    public static CertificateUser? FromCertificate(X509Certificate2 certificate)
+    {
+        // GetNameInfo would return another part of the subject if there is no common name.
+        var name = certificate.SubjectName.EnumerateRelativeDistinguishedNames(reversed: false)
+            .LastOrDefault(part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonName)?.GetSingleElementValue();
+        return string.IsNullOrEmpty(name) ? null : new(name);
+    }
+}

@@ -1,0 +1,86 @@
+using System.IO.Pipelines;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>
+/// Writes responses at the client's pace. A client that stops reading loses its call: after <see cref="Timeout"/>, or as soon as others
+/// need its memory. That is <see cref="ClientCall.Memory"/>.
+/// </summary>
+internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
+{
+    /// <summary>How long a client may take to send or read one chunk.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    public const int ChunkBytes = 32 << 10;
+
+    private static readonly TimeSpan s_warningPeriod = TimeSpan.FromMinutes(1);
+    private readonly LogThrottle _warnings = new(time, s_warningPeriod);
+
+    /// <summary>How much is written before the server waits for the client. It is less than a chunk if the heap is small.</summary>
+    public static int PieceBytes { get; } = HeapAccount.Process.SocketBufferBytes / 2;
+
+    /// <summary>Waits for a flush. Meanwhile, others can reclaim <paramref name="memory"/>.</summary>
+    /// <exception cref="StalledClientException">The client has stopped reading.</exception>
+    public static async ValueTask<FlushResult> WaitAsync(ValueTask<FlushResult> flush, MemoryReservation? memory, TimeProvider time)
+    {
+        if (flush.IsCompleted) return await flush;
+        var flushing = flush.AsTask();
+        try
+        {
+            if (memory is null) return await flushing.WaitAsync(Timeout, time);
+            using (var wait = memory.Budget.Waits.Begin(memory, time))
+                await Task.WhenAny(flushing, wait.Reclaimed).WaitAsync(Timeout, time);
+        }
+        catch (TimeoutException)
+        {
+            throw new StalledClientException($"it read less than {ChunkBytes >> 10} KiB in {Timeout.TotalSeconds} s");
+        }
+
+        return memory.SizeBytes > 0
+            ? await flushing
+            : throw new StalledClientException("it had stopped reading, and other clients needed its memory (limits.client-memory)");
+    }
+
+    /// <summary>Writes the rest of an answer, and waits until the client has read nearly all of it, or is disconnected.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="rest">The bytes to write. If there are none, only what was written before is flushed.</param>
+    /// <param name="memory">The reservation for these bytes, if it is not that of the call.</param>
+    /// <returns>False if the client is gone.</returns>
+    public async ValueTask<bool> WriteAsync(ClientCall call, ReadOnlyMemory<byte> rest, MemoryReservation? memory = null)
+    {
+        var (writer, aborted) = (call.Body, call.Aborted);
+        try
+        {
+            do
+            {
+                var piece = rest[..Math.Min(PieceBytes, rest.Length)];
+                rest = rest[piece.Length..];
+
+                // Kestrel flushes after a write, unless the write is empty.
+                var flush = piece.IsEmpty ? writer.FlushAsync(aborted) : writer.WriteAsync(piece, aborted);
+                if (!flush.IsCompleted) flush = WaitAsync(flush, memory ?? call.Memory, time);
+                var written = await flush;
+                if (written.IsCompleted || written.IsCanceled) return false;
+            }
+            while (!rest.IsEmpty);
+            return true;
+        }
+        catch (StalledClientException stalled)
+        {
+            Disconnect(call, stalled);
+            return false;
+        }
+    }
+
+    /// <summary>Aborts the request without a status, which a stalled client would not read, and logs the reason.</summary>
+    public void Disconnect(ClientCall call, StalledClientException stalled)
+    {
+        var client = call.Client;
+        if (_warnings.Allows(client?.Address.ToString() ?? ""))
+            log.LogWarning("disconnected {Client}:{Port}: {Reason}", client?.Address, client?.Port ?? 0, stalled.Message);
+        call.Abort();
+    }
+}

@@ -1,0 +1,56 @@
+using System.Text;
+using ActorQuorum.Commands;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>Reads the idempotency key and the write number from a call's metadata.</summary>
+internal static class WriteMetadata
+{
+    private const string GatewayKeyHeader = $"grpc-metadata-{WriteEnvelope.KeyHeader}";
+
+    /// <summary>Adds the call's key and number to a command.</summary>
+    /// <exception cref="RpcException">One of them is invalid.</exception>
+    public static ReadOnlyMemory<byte> Wrap(ReadOnlyMemory<byte> command, ServerCallContext context)
+    {
+        var call = ClientCall.Of(context);
+        var text = call.GetHeader(WriteEnvelope.KeyHeader);
+        var binary = call.GetHeader(WriteEnvelope.BinaryKeyHeader);
+        if (text.Count == 0) text = call.GetHeader(GatewayKeyHeader);
+        if (text.Count + binary.Count > 1) throw Invalid("a call can have only one idempotency key");
+        if (text.Count + binary.Count == 1)
+        {
+            var key = text.Count == 1 ? Encoding.UTF8.GetBytes(text.ToString()) : Decode(binary.ToString(), WriteEnvelope.BinaryKeyHeader);
+            if (key.Length is 0 or > WriteEnvelope.MaxKeyBytes)
+                throw Invalid($"an idempotency key must have 1 to {WriteEnvelope.MaxKeyBytes} bytes, but this one has {key.Length}");
+            command = WriteEnvelope.AddKey(command.Span, key);
+        }
+
+        var encoded = call.GetHeader(WriteEnvelope.NumberHeader);
+        return encoded.Count > 0
+            ? AddNumber(command, Decode(encoded.ToString(), WriteEnvelope.NumberHeader))
+            : command;
+    }
+
+    /// <exception cref="RpcException">The number is invalid.</exception>
+    public static ReadOnlyMemory<byte> AddNumber(ReadOnlyMemory<byte> command, ReadOnlySpan<byte> encoded) =>
+        encoded.Length == WriteNumber.SizeBytes && WriteNumber.TryRead(encoded, out var number)
+            ? WriteEnvelope.AddNumber(command.Span, number)
+            : throw Invalid($"{WriteEnvelope.NumberHeader} is not a valid write number");
+
+    /// <summary>gRPC sends binary metadata in base64, and usually without the padding.</summary>
+    private static byte[] Decode(string text, string name)
+    {
+        try
+        {
+            return Convert.FromBase64String(text.PadRight((text.Length + 3) & ~3, '='));
+        }
+        catch (FormatException)
+        {
+            throw Invalid($"{name} is not valid base64");
+        }
+    }
+
+    private static RpcException Invalid(string problem) =>
+        new(new(StatusCode.InvalidArgument, $"actorquorum: {problem}"), $"actorquorum: {problem}");
+}

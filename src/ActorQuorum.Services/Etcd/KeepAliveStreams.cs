@@ -1,0 +1,104 @@
+using System.Threading.Channels;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Calls;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Etcd;
+
+/// <summary>
+/// Forwards the keep-alives of a stream concurrently, because a client renews all its leases on one stream. Responses are sent in request
+/// order.
+/// </summary>
+/// <param name="spare">The memory for streams with many unanswered keep-alives.</param>
+/// <param name="maxRenewals">How many keep-alives of all streams the node gets at once, so that they cannot crowd out other calls.</param>
+/// <param name="clients">Ends the stream of a client that does not read.</param>
+#pragma warning disable CA1001 // A SemaphoreSlim needs no disposal unless its wait handle is used.
+internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, SlowClientGuard clients)
+#pragma warning restore CA1001
+{
+    /// <summary>The maximum number of unanswered keep-alives per stream. At this limit, no further requests are read.</summary>
+    private const int MaxPending = 1024;
+
+    /// <summary>This many are part of the stream's own memory.</summary>
+    private const int MinPending = 8;
+
+    private const int KeepAliveBytes = 512;
+    private const int MaxUnflushed = 64;
+
+    private static readonly WriteOptions s_bufferHint = new(WriteFlags.BufferHint);
+
+    private readonly SemaphoreSlim _renewals = new(maxRenewals);
+
+    public delegate Task<LeaseKeepAliveResponse> Renew(long id, CancellationToken cancellationToken);
+
+    public async Task ServeAsync(
+        IAsyncStreamReader<LeaseKeepAliveRequest> requests, IServerStreamWriter<LeaseKeepAliveResponse> responses,
+        ServerCallContext context, Renew renew)
+    {
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var slots = new SemaphoreSlim(MinPending);
+        var memory = spare.CreateShare(divisor: 1);
+        var pending = Channel.CreateBounded<Pending>(new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true });
+        var reading = ReadAsync(cancellation.Token);
+        responses.WriteOptions = s_bufferHint;
+        try
+        {
+            var unflushed = 0;
+            while (await pending.Reader.WaitToReadAsync(cancellation.Token) && pending.Reader.TryRead(out var first))
+            {
+                var (answer, hasSlot) = first;
+                await responses.WriteAsync(await answer);
+                if (hasSlot) slots.Release();
+                else memory.Return(KeepAliveBytes);
+                if (++unflushed < MaxUnflushed && pending.Reader.TryPeek(out var next) && next.Answer.IsCompleted) continue;
+                unflushed = 0;
+                if (!await clients.WriteAsync(ClientCall.Of(context), rest: default)) return;
+            }
+        }
+        finally
+        {
+            await cancellation.SignalAsync();
+            await reading;
+            memory.ReturnAll();
+        }
+
+        async Task ReadAsync(CancellationToken cancellationToken)
+        {
+            try
+            {
+                while (await requests.MoveNext(cancellationToken))
+                {
+                    var needsSlot = slots.CurrentCount > 0 || !memory.TryTakeSpare(KeepAliveBytes);
+                    if (needsSlot) await slots.WaitAsync(cancellationToken);
+                    await _renewals.WaitAsync(cancellationToken);
+                    var answer = RenewAsync(renew, requests.Current.ID, cancellationToken);
+                    await pending.Writer.WriteAsync(new(answer, needsSlot), cancellationToken);
+                }
+
+                pending.Writer.Complete();
+            }
+#pragma warning disable CA1031 // The reader of the channel gets the exception.
+            catch (Exception cause)
+#pragma warning restore CA1031
+            {
+                pending.Writer.Complete(cause);
+            }
+        }
+    }
+
+    private async Task<LeaseKeepAliveResponse> RenewAsync(Renew renew, long id, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await renew(id, cancellationToken);
+        }
+        finally
+        {
+            _renewals.Release();
+        }
+    }
+
+    private readonly record struct Pending(Task<LeaseKeepAliveResponse> Answer, bool HasSlot);
+}

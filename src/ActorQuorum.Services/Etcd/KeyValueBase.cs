@@ -1,0 +1,62 @@
+using System.Buffers;
+using ActorQuorum.Commands;
+using ActorQuorum.Server.Calls;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Etcd;
+
+/// <summary>
+/// A response from the store: a header, followed by the already encoded payload. The marshaller writes only the first
+/// <c>WrittenBytes</c> of the payload. The rest is sent as a <see cref="ClientCall.LongAnswer"/>.
+/// </summary>
+internal sealed record StoreAnswer(AnswerHeader Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
+
+/// <summary>
+/// A base class for etcd's KV service that works on raw bytes. Requests go to the log as the client sent them, and responses come
+/// from the store already encoded. The generated base class would decode and re-encode both.
+/// </summary>
+internal abstract class KeyValueBase
+{
+    private const string Service = "etcdserverpb.KV";
+
+    private static readonly Marshaller<byte[]> s_requests = new(static (_, _) => throw new NotSupportedException(), ReadRequest);
+    private static readonly Marshaller<StoreAnswer> s_answers = new(WriteAnswer, static _ => throw new NotSupportedException());
+
+    /// <summary>Each method has the name of its kind of command.</summary>
+    private static readonly CommandKind[] s_methods =
+        [CommandKind.Range, CommandKind.Put, CommandKind.DeleteRange, CommandKind.Txn, CommandKind.Compact];
+
+    public static void BindService(ServiceBinderBase binder, KeyValueBase service)
+    {
+        foreach (var kind in s_methods)
+            binder.AddMethod(
+                new Method<byte[], StoreAnswer>(MethodType.Unary, Service, kind.ToString(), s_requests, s_answers),
+                (byte[] request, ServerCallContext context) => service.CallAsync(kind, request, context));
+    }
+
+    /// <summary>Returns null for a method of another service.</summary>
+    public static CommandKind? GetKind(IMethod method) => method.ServiceName == Service ? Enum.Parse<CommandKind>(method.Name) : null;
+
+    /// <summary>Copies a request once, into an array that has room for the prefix of a command.</summary>
+    public static byte[] CopyRequest(in ReadOnlySequence<byte> message)
+    {
+        var buffer = GC.AllocateUninitializedArray<byte>(Command.PrefixBytes + (int)message.Length);
+        message.CopyTo(buffer.AsSpan(Command.PrefixBytes));
+        return buffer;
+    }
+
+    protected abstract Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);
+
+    private static byte[] ReadRequest(DeserializationContext context) => CopyRequest(context.PayloadAsReadOnlySequence());
+
+    private static void WriteAnswer(StoreAnswer answer, SerializationContext context)
+    {
+        var headerBytes = answer.Header.FieldSize;
+        context.SetPayloadLength(headerBytes + answer.Payload.Length);
+        var writer = context.GetBufferWriter();
+        answer.Header.WriteField(writer.GetSpan(headerBytes)[..headerBytes]);
+        writer.Advance(headerBytes);
+        writer.Write(answer.Payload.Span[..answer.WrittenBytes]);
+        context.Complete();
+    }
+}

@@ -1,0 +1,134 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Node;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Operations;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Etcd;
+
+/// <summary>A valid request of the KV service, as the node takes it.</summary>
+/// <param name="Bytes">The command or the query.</param>
+/// <param name="Read">The consistency of a query. Null for a command.</param>
+/// <param name="IsJson">Whether the request came through the JSON gateway.</param>
+internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson);
+
+/// <summary>
+/// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
+/// <c>Prepare</c>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each throws to refuse the call.
+/// </summary>
+internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
+{
+    private readonly IServedNode? _batched = node as IServedNode;
+
+    public int MaxTxnOperations { get; init; } = TxnFields.OperationLimit;
+
+    /// <param name="kind">The method.</param>
+    /// <param name="request">The client's message, after room for the prefix of a command.</param>
+    /// <param name="call">The call.</param>
+    public StoreRequest Prepare(CommandKind kind, byte[] request, ClientCall call)
+    {
+        var read = Validate(kind, ref request);
+        var bytes = Encode(kind, request, read, access.GetCaller(call));
+        return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson);
+    }
+
+    /// <summary>Prepares a call of a stream, whose metadata does not apply to it.</summary>
+    public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
+    {
+        var read = Validate(kind, ref request);
+        return new(Encode(kind, request, read, caller), read, IsJson: false);
+    }
+
+    public ValueTask<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
+    {
+        if (request.Read is { } read)
+            return _batched?.QueryInBatchAsync(request.Bytes, read, cancellationToken)
+                ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
+
+        // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
+        return _batched is null || request.IsJson
+            ? new(node.ProposeAsync(request.Bytes, cancellationToken))
+            : _batched.ProposeInBatchAsync(request.Bytes, cancellationToken);
+    }
+
+    /// <summary>Completes at once, unless a query must wait for memory and run again.</summary>
+    public ValueTask<StoreAnswer> AnswerAsync(
+        in StoreRequest request, CommandResult result, ClientCall call, CancellationToken cancellationToken) =>
+        TryAnswer(request, result, call) is { } answer ? new(answer) : RepeatAsync(request, call, cancellationToken);
+
+    public AnswerHeader CreateHeader(CommandResult result) => AnswerHeader.Create(node, result.Revision);
+
+    protected override async Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
+    {
+        var call = ClientCall.Of(context);
+        var cancellationToken = call.CancellationToken;
+        var request = Prepare(kind, message, call);
+        return await AnswerAsync(request, await SendAsync(request, cancellationToken), call, cancellationToken);
+    }
+
+    private ReadOnlyMemory<byte> Encode(CommandKind kind, byte[] request, Consistency? read, in Caller caller)
+    {
+        if (read == Consistency.Serializable) access.CheckUser(caller);
+        var bytes = Command.AddPrefix(request, kind, caller);
+
+        // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
+        return read is null && bytes.Length > requestLimitBytes ? throw ErrorTable.TooLarge.ToException() : bytes;
+    }
+
+    /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
+    private Consistency? Validate(CommandKind kind, ref byte[] request)
+    {
+        ReadOnlyMemory<byte> message = request.AsMemory(Command.PrefixBytes);
+        switch (kind)
+        {
+            case CommandKind.Range:
+                CallAccess.ThrowIf(RangeFields.Read(message, out var range));
+                return range.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
+            case CommandKind.Txn:
+                CallAccess.ThrowIf(TxnFields.Parse(message, MaxTxnOperations, out var txn));
+                CheckConflicts(txn);
+                if (txn.IsWide) request = [.. new byte[Command.PrefixBytes], .. TxnFields.WideMark, .. message.Span];
+                return !txn.IsReadOnly ? null : txn.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
+            default:
+                CallAccess.ThrowIf(kind switch
+                {
+                    CommandKind.Put => PutFields.Read(message, out _),
+                    CommandKind.DeleteRange => DeleteRangeFields.Read(message, out _),
+                    _ => CompactionFields.Read(message, out _),
+                });
+                return null;
+        }
+    }
+
+    private void CheckConflicts(TxnFields txn)
+    {
+        using var reservation = RequestMemory.ReserveWork(txn.ConflictCheckBytes, memory.Budget);
+        if (txn.HasConflict()) throw Refusal.DuplicateKey.ToException();
+    }
+
+    private async ValueTask<StoreAnswer> RepeatAsync(StoreRequest query, ClientCall call, CancellationToken cancellationToken)
+    {
+        for (var attempt = 1; await memory.WaitForStalledAsync(attempt, cancellationToken); attempt++)
+            if (TryAnswer(query, await SendAsync(query, cancellationToken), call) is { } answer)
+                return answer;
+        throw Refusal.NoMemory.ToException();
+    }
+
+    /// <summary>Returns null if there is no memory for the answer to a query now.</summary>
+    private StoreAnswer? TryAnswer(in StoreRequest request, CommandResult result, ClientCall call)
+    {
+        if (request.Read is not null && result.Error == Refusal.NoMemory.Error) return null;
+        if (EarlyRefusals.HasIgnoredCertificate(result.Error, call)) throw ErrorTable.NoLeader.ToException();
+        var payload = result.OrThrow().Payload;
+        if (memory.TryReserve(payload, call) is not { } writtenBytes)
+        {
+            var refusal = request.Read is null ? Refusal.AnswerLost : memory.GetRefusal(payload.Length);
+            return refusal == Refusal.NoMemory ? null : throw refusal.ToException();
+        }
+
+        // gRPC announces the length of the whole message. The gateway parses only what is written here.
+        return new(CreateHeader(result), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
+    }
+}

@@ -1,0 +1,153 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Etcd.Wire;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Etcd;
+
+/// <summary>etcd's Maintenance service.</summary>
+internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : Maintenance.MaintenanceBase
+{
+    private static readonly TimeSpan s_transferTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>Lists, activates or deactivates alarms.</summary>
+    public override async Task<AlarmResponse> Alarm(AlarmRequest request, ServerCallContext context)
+    {
+        var command = Command.Encode(CommandKind.Alarm, request, Caller.Process);
+        var result = request.Action == AlarmRequest.Types.AlarmAction.Get
+            ? await node.QueryAsync(command, Consistency.Linearizable, context.CancellationToken)
+            : await node.ProposeAsync(command, context.CancellationToken);
+        var response = AlarmResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
+        response.Header = node.HeaderAt(result.Revision);
+        return response;
+    }
+
+    /// <summary>Does nothing, because the node frees memory and disk space by itself after a compaction.</summary>
+    public override Task<DefragmentResponse> Defragment(DefragmentRequest request, ServerCallContext context) =>
+        Task.FromResult(new DefragmentResponse());
+
+    /// <summary>No version of etcd can open a node's data, so every target is invalid, and there is never a job to cancel.</summary>
+    public override Task<DowngradeResponse> Downgrade(DowngradeRequest request, ServerCallContext context)
+    {
+        if (request.Action == DowngradeRequest.Types.DowngradeAction.Cancel)
+            return Task.FromResult(new DowngradeResponse { Header = node.Header(), Version = EtcdVersion.Cluster[..^2] });
+        var error = Version.TryParse(request.Version, out _) ? "invalid downgrade target version" : "wrong downgrade target version format";
+        throw new Status(StatusCode.InvalidArgument, $"etcdserver: {error}").ToException();
+    }
+
+    /// <summary>Returns a hash of all keys at the current revision.</summary>
+    public override async Task<HashResponse> Hash(HashRequest request, ServerCallContext context)
+    {
+        var hash = await HashKV(new HashKVRequest(), context);
+        return new HashResponse { Header = hash.Header, Hash = hash.Hash };
+    }
+
+    /// <summary>Returns a hash of the keys at a revision. It is the same on all members with the same compacted revision.</summary>
+    public override async Task<HashKVResponse> HashKV(HashKVRequest request, ServerCallContext context)
+    {
+        var query = Command.Encode(CommandKind.HashKV, request, Caller.Process);
+        var result = await node.QueryAsync(query, Consistency.Serializable, context.CancellationToken);
+        var response = HashKVResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
+        response.Header = node.HeaderAt(result.Revision);
+        return response;
+    }
+
+    /// <summary>Hands the leadership to another member. Only the leader can do this.</summary>
+    public override async Task<MoveLeaderResponse> MoveLeader(MoveLeaderRequest request, ServerCallContext context)
+    {
+        var status = node.Status;
+        var successor = new MemberId(request.TargetID);
+        if (status.Leader != status.Self.Id || IServedNode.Of(node) is not { } transfer)
+        {
+            throw ErrorTable.NotLeader.ToException();
+        }
+
+        if (!status.Members.Any(member => member.Id == successor && !member.IsLearner))
+        {
+            throw ErrorTable.BadSuccessor.ToException();
+        }
+
+        if (successor != status.Self.Id && !await transfer.HandOverAsync(successor, s_transferTimeout).WaitAsync(context.CancellationToken))
+        {
+            throw ErrorTable.TransferTimedOut.ToException();
+        }
+
+        return new MoveLeaderResponse();
+    }
+
+    /// <summary>Streams a snapshot of the node in ActorQuorum's own format (docs/internals/formats.md, "A snapshot"), not etcd's.</summary>
+    public override async Task Snapshot(
+        SnapshotRequest request, IServerStreamWriter<SnapshotResponse> responseStream, ServerCallContext context)
+    {
+        if (IServedNode.Of(node) is not { } source)
+        {
+            throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node cannot export snapshots").ToException();
+        }
+
+        var export = await source.ExportAsync(context.CancellationToken);
+        try
+        {
+            await SnapshotStream.SendAsync(export, node.Header(), responseStream, time, context.CancellationToken);
+        }
+        catch (QuorumException damage) when (damage.Error == QuorumError.Refused)
+        {
+            throw new Status(StatusCode.DataLoss, $"actorquorum: {damage.Message}").ToException();
+        }
+    }
+
+    public override async Task<StatusResponse> Status(StatusRequest request, ServerCallContext context)
+    {
+        var status = node.Status;
+        var response = new StatusResponse
+        {
+            Header = node.Header(),
+            Version = EtcdVersion.Api,
+            StorageVersion = EtcdVersion.Cluster,
+            DowngradeInfo = new(),
+
+            // etcdctl 3.6 divides by this size.
+            DbSize = Math.Max(1, Math.Max(status.StoreSizeBytes, status.StateSizeBytes + status.ValueFilesSizeBytes)),
+            DbSizeQuota = status.DiskQuotaBytes ?? IServedNode.Of(node)?.GetCapacityBytes() ?? status.StateQuotaBytes,
+            DbSizeInUse = Math.Max(status.StoreSizeBytes, status.StateSizeBytes),
+            Leader = status.Leader.Value,
+            RaftIndex = (ulong)status.CommitIndex,
+            RaftTerm = (ulong)status.Term,
+            RaftAppliedIndex = (ulong)status.AppliedIndex,
+            IsLearner = status.Members.Any(member => member.Id == status.Self.Id && member.IsLearner),
+            ProductVersion = ProductVersion.Text,
+            DataDirectory = IServedNode.Of(node)?.DataDirectory ?? "",
+            FeatureLevel = (uint)status.FeatureLevel,
+            SupportedFeatureLevel = FeatureLevel.Current,
+            MemorySize = status.StateSizeBytes,
+            MemoryQuota = status.StateQuotaBytes,
+            DiskQuota = status.DiskQuotaBytes ?? 0,
+            ValueFilesSize = status.ValueFilesSizeBytes,
+        };
+        if (status.Leader.IsNone)
+        {
+            response.Errors.Add(ErrorTable.NoLeader.Detail);
+        }
+
+        // Tools take any error as a sign that the member is unusable, so warnings are no errors.
+        var errors = status.GetOwnProblems().Where(problem => !problem.IsWarning).Select(problem => problem.ToString());
+        response.Errors.Add(errors.Prepend(status.GetProblem()).OfType<string>().Distinct().Select(error => $"actorquorum: {error}"));
+        response.Problems.Add(status.Problems.Select(problem => new StatusProblem
+        {
+            Member = problem.Member.Value, Kind = problem.Kind, Description = problem.Description, Remedy = problem.Remedy,
+            Warning = problem.IsWarning,
+        }));
+        if (request.Examine) response.Examination = IServedNode.Of(node)?.Examine();
+
+        foreach (var alarm in await node.ReadAlarmsAsync(context.CancellationToken))
+        {
+            response.Errors.Add($"memberID:{alarm.MemberID} alarm:{alarm.Alarm.ToString().ToUpperInvariant()} ");
+        }
+
+        return response;
+    }
+}

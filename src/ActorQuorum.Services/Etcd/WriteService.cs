@@ -1,0 +1,70 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Operations;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Etcd;
+
+/// <summary>Opens write sessions, changes journals, and calls processors. This service is not part of etcd's API.</summary>
+internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMemory memory) : Wire.Writes.WritesBase
+{
+    public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
+    {
+        // A node that has just started does not know the cluster's level yet.
+        if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.WriteSessions)
+            await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+        var status = node.Status;
+        return new() { Since = status.FeatureLevel < FeatureLevel.WriteSessions ? 0 : status.AppliedIndex };
+    }
+
+    public override Task<JournalResponse> Append(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.Append, request, context);
+
+    public override Task<JournalResponse> DeleteEvents(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.DeleteEvents, request, context);
+
+    public override Task<JournalResponse> TrimEvents(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.TrimEvents, request, context);
+
+    public override Task<JournalResponse> MapJournal(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.MapJournal, request, context);
+
+    public override Task<JournalResponse> PurgeJournal(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.PurgeJournal, request, context);
+
+    public override Task<JournalResponse> NoteDelete(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.NoteDelete, request, context);
+
+    private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
+    {
+        if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Refusal.MalformedMessage.ToException();
+        var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
+        var result = await node.ProposeAsync(command, context.CancellationToken);
+        return new() { Refused = UnsafeByteOperations.UnsafeWrap(result.OrThrow().Payload) };
+    }
+
+    public override async Task<ProcessResponse> Process(ProcessRequest request, ServerCallContext context)
+    {
+        // Check before the leader does, whose error would tell a stranger which processors exist.
+        var caller = access.GetCaller(context);
+        CallAccess.ThrowIf(AccessRules.CheckRoot(access.State, caller));
+        var command = WriteMetadata.Wrap(Command.Encode(CommandKind.Process, request, caller), context);
+        try
+        {
+            var payload = (await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Payload;
+            memory.Reserve(payload.Length, context, Refusal.AnswerLost);
+            return new() { Result = UnsafeByteOperations.UnsafeWrap(payload) };
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.UnknownProcessor)
+        {
+            throw new Status(StatusCode.Unimplemented, $"actorquorum: {e.Message}").ToException();
+        }
+    }
+}

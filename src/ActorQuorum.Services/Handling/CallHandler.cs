@@ -1,0 +1,79 @@
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Handling;
+
+/// <summary>Takes a call from any transport to its service. It authorizes the call, and gives each failure its status.</summary>
+internal sealed class CallHandler(CallAccess access, StartupGate startup, LeaderRequirement leader, CallErrors errors)
+{
+    /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
+    public async Task<Status> WaitForStartAsync(ClientCall call, IMethod method)
+    {
+        if (leader.ShouldReject(call) || (startup.IsReplaying && CallAccess.IsDataCall(method.FullName)))
+            await startup.WaitAsync(call.Aborted);
+        if (!leader.ShouldReject(call)) return Status.DefaultSuccess;
+        return method.Type == MethodType.Unary && !CallAccess.IsLogin(method) ? ErrorTable.NoLeader : EarlyRefusals.Starting;
+    }
+
+    public async Task<TResponse> HandleAsync<TRequest, TResponse>(
+        TRequest request, ClientCall call, UnaryServerMethod<TRequest, TResponse> service)
+        where TRequest : class
+        where TResponse : class
+    {
+        var early = access.EarlyRefusals;
+        try
+        {
+            access.Check(request, call);
+            if (startup.Progress is not null) await startup.WaitForReplayAsync(request, call);
+            return await service(request, call);
+        }
+        catch (RpcException refusal) when (
+            early.Includes(refusal.Status) || EarlyRefusals.HasIgnoredCertificate(refusal.Status.Detail, call))
+        {
+            throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : EarlyRefusals.GetReplacement(request)).ToException();
+        }
+        catch (Exception error) when (error is not RpcException)
+        {
+            throw errors.ToRefusal(error, call);
+        }
+    }
+
+    public Task HandleAsync<TRequest, TResponse>(
+        TRequest request, IServerStreamWriter<TResponse> answers, ClientCall call, ServerStreamingServerMethod<TRequest, TResponse> service)
+        where TRequest : class
+        where TResponse : class => HandleStreamAsync(request, call, () => service(request, answers, call));
+
+    public Task HandleAsync<TRequest, TResponse>(
+        IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> answers, ClientCall call,
+        DuplexStreamingServerMethod<TRequest, TResponse> service)
+        where TRequest : class
+        where TResponse : class => HandleStreamAsync(request: null, call, () => service(requests, answers, call));
+
+    private async Task HandleStreamAsync(object? request, ClientCall call, Func<Task> serve)
+    {
+        var early = access.EarlyRefusals;
+        try
+        {
+            access.Check(request, call);
+            await serve();
+
+            // A service can return normally after its cancellation.
+            if (call.HasLostLeader) throw ErrorTable.NoLeader.ToException();
+        }
+        catch (RpcException refusal) when (early.Includes(refusal.Status))
+        {
+            throw EarlyRefusals.Starting.ToException();
+        }
+        catch (InvalidProtocolBufferException) when (request is null)
+        {
+            throw ErrorTable.InvalidMessage.ToException();
+        }
+        catch (Exception error) when (error is not RpcException)
+        {
+            throw errors.ToRefusal(error, call);
+        }
+    }
+}

@@ -1,0 +1,133 @@
+using System.Net;
+using ActorQuorum.Configuration;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Debug;
+using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.Server.Handling;
+using ActorQuorum.Server.Locks;
+using ActorQuorum.Server.Metrics;
+using ActorQuorum.Server.Solo;
+using ActorQuorum.Server.Streamed;
+using ActorQuorum.Server.Watches;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server;
+
+/// <summary>Makes the methods of a service available to clients.</summary>
+internal interface IServiceRegistry
+{
+    void Add<TService>(TService service, Action<ServiceBinderBase, TService> bind)
+        where TService : class;
+}
+
+/// <summary>Describes the server that carries their calls.</summary>
+/// <param name="Budget">The memory of all clients.</param>
+/// <param name="Instruments">The metrics of their calls.</param>
+/// <param name="Time">The clock.</param>
+/// <param name="Log">The server's log.</param>
+internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instruments, TimeProvider Time, ILogger Log)
+{
+    /// <summary>Null if the server has no separate address for administration.</summary>
+    public Func<IPEndPoint?, bool>? IsAdminAddress { get; init; }
+
+    /// <summary>If this is null, client URLs are reported with the scheme of the current call.</summary>
+    public bool? IsTls { get; init; }
+
+    /// <summary>Cancelled when the node begins to stop.</summary>
+    public CancellationToken Stopping { get; init; }
+
+    /// <summary>Cancelled when the stop ends watches and waits for locks.</summary>
+    public CancellationToken LongCallsEnd { get; init; }
+
+    /// <summary>How many watches may read old history at once.</summary>
+    public int MaxCatchUps { get; init; } = 1;
+}
+
+/// <summary>Assembles the services of a node, for the server and for the simulator.</summary>
+internal sealed class NodeServices : IDisposable
+{
+    private readonly IQuorumNode _node;
+    private readonly LimitOptions _limits;
+    private readonly ServerOptions _server;
+    private readonly ServiceHost _host;
+    private readonly AnswerMemory _memory;
+
+    public NodeServices(IQuorumNode node, LimitOptions limits, ServerOptions server, ServiceHost host)
+    {
+        _node = node;
+        _limits = limits;
+        _server = server;
+        _host = host;
+        _memory = new(host.Budget, host.Time);
+        Startup = new(node, limits.RequestTimeout, host.Time);
+        Leader = new(node, host.Time);
+        Access = new(node, host.Time, host.IsAdminAddress, host.Log, Startup)
+        {
+            Tokens = new(host.Time) { IdleTime = server.TokenIdleTime, MaxAge = server.TokenMaxAge },
+            AllowsRemoteAdministration = server.AllowsRemoteAdministration,
+        };
+        Clients = new(host.Time, host.Log);
+        Errors = new(Clients, host.Log);
+        Streams = new(host.Budget, Access);
+        Handler = new(Access, Startup, Leader, Errors);
+        Keys = new(node, Access, limits.RequestSizeBytes, _memory) { MaxTxnOperations = server.MaxTxnOperations };
+    }
+
+    public StartupGate Startup { get; }
+
+    public LeaderRequirement Leader { get; }
+
+    public CallAccess Access { get; }
+
+    public SlowClientGuard Clients { get; }
+
+    public CallErrors Errors { get; }
+
+    public StreamBudgets Streams { get; }
+
+    public CallHandler Handler { get; }
+
+    public KeyValueService Keys { get; }
+
+    public void AddTo(IServiceRegistry registry)
+    {
+        var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, _limits.PendingRequests / 4), Clients);
+        var watches = new WatchServiceOptions
+        {
+            EventMemory = _host.Budget,
+            SpareMemory = Streams.Spare,
+            WatchMemory = Streams.Watches,
+            ProgressPeriod = _server.ProgressInterval,
+            CatchUpGate = new(_host.MaxCatchUps),
+        };
+        var streamed = new StreamedCalls(Keys, _host.Instruments, Errors);
+        registry.Add(Keys, KeyValueBase.BindService);
+        registry.Add(new LeaseService(_node, Access, _memory, keepAlives), Lease.BindService);
+        registry.Add(new WatchService(_node, Access, watches, _host.Time), WatchBase.BindService);
+        registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
+        registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
+        registry.Add(new MaintenanceService(_node, _host.Time), Maintenance.BindService);
+        if (IServedNode.Of(_node) is not null)
+        {
+            registry.Add(new LockService(_node, CreateCandidate), Etcd.Wire.V3Lock.Lock.BindService);
+            registry.Add(new ElectionService(_node, _memory, Clients, CreateCandidate), Election.BindService);
+        }
+
+        registry.Add(new WriteService(_node, Access, _memory), Writes.BindService);
+        registry.Add(new CallService(streamed, Access, Startup, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
+        registry.Add(new DebugService(_node), Debug.Wire.Debug.BindService);
+        registry.Add(new SoloService(_node), Solo.Wire.Solo.BindService);
+        registry.Add(new LostKeyService(_node), Solo.Wire.LostKeys.BindService);
+    }
+
+    public void Dispose() => Startup.Dispose();
+
+    private CandidateCall CreateCandidate(ServerCallContext context) =>
+        new(new(_node) { Caller = Access.GetCaller(context) }, _host.LongCallsEnd);
+}

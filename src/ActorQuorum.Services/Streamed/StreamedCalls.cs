@@ -1,0 +1,114 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Metrics;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Operations;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Streamed;
+
+/// <summary>Answers one call of a stream as its unary method would, and counts it as a call of that method.</summary>
+internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments instruments, CallErrors errors)
+{
+    private readonly MethodTally _put = CreateTally("etcdserverpb.KV", CommandKind.Put);
+    private readonly MethodTally _delete = CreateTally("etcdserverpb.KV", CommandKind.DeleteRange);
+    private readonly MethodTally _range = CreateTally("etcdserverpb.KV", CommandKind.Range);
+    private readonly MethodTally _append = CreateTally("actorquorum.v1.Writes", CommandKind.Append);
+
+    /// <summary>A write must have a short answer, because it cannot be declined once it has run.</summary>
+    public static bool CanServe(StreamedCall call) => call.Request.Length <= MemoryBudget.SmallBytes && call.Kind switch
+    {
+        (int)CommandKind.Put => PutFields.Read(call.Request.Memory, out var put) is null && !put.WantsPrevious,
+        (int)CommandKind.DeleteRange => DeleteRangeFields.Read(call.Request.Memory, out var delete) is null && !delete.WantsPrevious,
+        (int)CommandKind.Range => true,
+        (int)CommandKind.Append => JournalCommands.ReadKeys(CommandKind.Append, call.Request.Memory) is not null,
+        _ => false,
+    };
+
+    /// <summary>Never throws.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<StreamedAnswer> AnswerAsync(StreamedCall call, Caller caller, CancellationToken cancellationToken)
+    {
+        var startedAt = Scheduler.Time.GetTimestamp();
+        var kind = (CommandKind)call.Kind;
+        StreamedAnswer answer;
+        try
+        {
+            answer = ToAnswer(kind, await keys.SendAsync(Prepare(kind, call, caller), cancellationToken));
+        }
+#pragma warning disable CA1031 // The client gets every error as a status.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            answer = ToAnswer(errors.ToRefusal(error, CallService.Method, GetInterruption(error, call, startedAt)));
+        }
+
+        answer.Id = call.Id;
+        if (answer.IsDeclined) return answer;
+        var tally = GetTally(kind);
+        instruments.RecordStart(tally);
+        instruments.RecordCall(ServerInstruments.Grpc, tally.Method.FullName, (StatusCode)answer.Code, startedAt);
+        return answer;
+    }
+
+    private static MethodTally CreateTally(string service, CommandKind kind)
+    {
+        var bytes = Marshallers.Create<byte[]>(static message => message, static message => message);
+        return new(new Method<byte[], byte[]>(MethodType.Unary, service, kind.ToString(), bytes, bytes));
+    }
+
+    private static StreamedAnswer ToAnswer(RpcException error) => new()
+    {
+        Code = (int)error.StatusCode,
+        Error = error.Status.Detail,
+        Reason = ByteString.CopyFrom(error.Trailers.GetValueBytes(EtcdErrors.ReasonTrailer) ?? []),
+    };
+
+    private static Interruption GetInterruption(Exception error, StreamedCall call, long startedAt)
+    {
+        if (error is not OperationCanceledException) return Interruption.None;
+
+        // A timer can fire a little early.
+        var isLate = call.TimeoutMs > 0 && Scheduler.Time.GetElapsedTime(startedAt).TotalMilliseconds >= call.TimeoutMs - 20;
+        return isLate ? Interruption.ByDeadline : Interruption.ByClient;
+    }
+
+    private MethodTally GetTally(CommandKind kind) => kind switch
+    {
+        CommandKind.Put => _put,
+        CommandKind.DeleteRange => _delete,
+        CommandKind.Range => _range,
+        _ => _append,
+    };
+
+    private StoreRequest Prepare(CommandKind kind, StreamedCall call, in Caller caller)
+    {
+        var request = kind == CommandKind.Append
+            ? new(Command.Encode(kind, call.Request.Span, caller), Read: null, IsJson: false)
+            : keys.Prepare(kind, [0, 0, .. call.Request.Span], caller);
+        return request.Read is not null || call.Number.IsEmpty
+            ? request
+            : request with { Bytes = WriteMetadata.AddNumber(request.Bytes, call.Number.Span) };
+    }
+
+    private StreamedAnswer ToAnswer(CommandKind kind, CommandResult result)
+    {
+        // The unary method waits for memory, sends long answers in pieces, and knows what a missing user means on a node that is behind.
+        var isTooLarge = result.Payload.Length > MemoryBudget.SmallBytes || result.Error == Refusal.NoMemory.Error;
+        if ((kind == CommandKind.Range && isTooLarge) || result.Error == EtcdErrors.NoUser) return new() { IsDeclined = true };
+        if (!result.IsSuccess) return new() { Code = result.Code, Error = result.Error };
+        if (kind == CommandKind.Append)
+            return new() { Response = new JournalResponse { Refused = UnsafeByteOperations.UnsafeWrap(result.Payload) }.ToByteString() };
+        var header = keys.CreateHeader(result);
+        var response = new byte[header.FieldSize + result.Payload.Length];
+        header.WriteField(response.AsSpan(0, header.FieldSize));
+        result.Payload.Span.CopyTo(response.AsSpan(header.FieldSize));
+        return new() { Response = UnsafeByteOperations.UnsafeWrap(response) };
+    }
+}

@@ -1,0 +1,104 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Watches;
+
+/// <summary>Writes the responses of a watch stream, as gRPC or JSON. At most about two pieces wait for the client.</summary>
+internal sealed class WatchOutput
+{
+    private readonly IServerStreamWriter<WatchAnswer> _answers;
+    private readonly PipeWriter _body;
+    private readonly TimeProvider _time;
+    private readonly CancellationToken _cancellationToken;
+    private JsonTranscoder? _json;
+    private int _unflushedBytes;
+
+    /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
+    public WatchOutput(IServerStreamWriter<WatchAnswer> answers, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
+    {
+        answers.WriteOptions = new(WriteFlags.BufferHint);
+        (_answers, _body, _time, _cancellationToken) = (answers, body, time, cancellationToken);
+    }
+
+    /// <summary>Set if the stream uses the JSON gateway.</summary>
+    public JsonStream? Gateway { get; init; }
+
+    /// <summary>The memory of the stream, which a client loses if it stalls.</summary>
+    public MemoryReservation? Memory { get; init; }
+
+    public int PieceBytes { get; init; } = SlowClientGuard.PieceBytes;
+
+    public bool IsFull => _unflushedBytes >= PieceBytes;
+
+    private static ReadOnlySpan<byte> JsonStart => "{\"result\":"u8;
+
+    private static ReadOnlySpan<byte> JsonEnd => "}\n"u8;
+
+    /// <summary>Writes a small response. Several are flushed together.</summary>
+    public async ValueTask SendAsync(WatchAnswer answer)
+    {
+        await WriteAsync(answer);
+        if (IsFull) await FlushAsync();
+    }
+
+    /// <summary>Begins a response. Write its <see cref="WatchAnswer.LaterBytes"/> next, and then call <see cref="End"/>.</summary>
+    public Task WriteAsync(WatchAnswer answer)
+    {
+        if (Gateway is null || answer.LaterBytes == 0)
+        {
+            _unflushedBytes += answer.SizeBytes - answer.LaterBytes;
+            return _answers.WriteAsync(answer);
+        }
+
+        Gateway.RecordSent(answer.SizeBytes);
+        _json = new(WatchResponse.Descriptor);
+        Gateway.Chunks?.Begin(JsonStart.Length + answer.JsonBytes + JsonEnd.Length);
+        _body.Write(JsonStart);
+        Write(answer.EncodeHead());
+        return Task.CompletedTask;
+    }
+
+    public void Write(ReadOnlySpan<byte> fields)
+    {
+        for (var offset = 0; offset < fields.Length;) offset = WritePiece(fields, offset);
+    }
+
+    /// <summary>Writes a piece of an event, and returns the offset of the next one.</summary>
+    public int WritePiece(ReadOnlySpan<byte> fields, int offset)
+    {
+        if (_json is not null)
+        {
+            _unflushedBytes += _json.Write(fields, ref offset, _body, PieceBytes);
+            return offset;
+        }
+
+        var piece = fields.Slice(offset, Math.Min(PieceBytes, fields.Length - offset));
+        _body.Write(piece);
+        _unflushedBytes += piece.Length;
+        return offset + piece.Length;
+    }
+
+    public void End()
+    {
+        if (_json is null) return;
+        _json.End(_body);
+        _body.Write(JsonEnd);
+        Gateway!.Chunks?.End();
+        (_json, _unflushedBytes) = (null, _unflushedBytes + 1);
+    }
+
+    /// <summary>Waits until the client has read nearly everything.</summary>
+    /// <exception cref="StalledClientException">The client does not read its events.</exception>
+    public async ValueTask FlushAsync()
+    {
+        if (_unflushedBytes == 0) return;
+        _unflushedBytes = 0;
+        var flushed = await SlowClientGuard.WaitAsync(_body.FlushAsync(_cancellationToken), Memory, _time);
+        if (flushed.IsCompleted) _cancellationToken.ThrowIfCancellationRequested();
+    }
+}

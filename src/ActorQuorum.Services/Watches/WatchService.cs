@@ -1,0 +1,85 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Auth;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Watches;
+
+/// <summary>etcd's Watch service.</summary>
+internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchServiceOptions options, TimeProvider time) : WatchBase
+{
+    private readonly EventEncoder _events = new();
+
+    public override async Task Watch(
+        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context)
+    {
+        if (IServedNode.Of(node) is not { } watched)
+            throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
+        var call = ClientCall.Of(context);
+        string? user = null;
+        using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
+        {
+            CheckUser = () => ThrowIfDeleted(user),
+        };
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        var output = new WatchOutput(answers, call.Body, time, cancellation.Token) { Gateway = call.JsonStream, Memory = call.Memory };
+        var receiving = ReceiveAsync(requests, stream, cancellation.Token);
+        try
+        {
+            await stream.SendAsync(output, cancellation.Token);
+        }
+        finally
+        {
+            // The request reader must not be used after this method returns.
+            await cancellation.SignalAsync();
+            await receiving.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>A watch outlives its token and its permission, as in etcd, but not its user.</summary>
+    private void ThrowIfDeleted(string? user)
+    {
+        if (user is [_, ..] && access.State is { IsEnabled: true } auth && !auth.Users.ContainsKey(user))
+            throw AuthRefusal.BadToken.ToException();
+    }
+
+    private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref string? user)
+    {
+        var early = access.EarlyRefusals;
+        try
+        {
+            CallAccess.ThrowIf(access.CheckRead(context, keys));
+            if (string.IsNullOrEmpty(user)) user = access.GetCaller(context).User;
+            return null;
+        }
+        catch (RpcException error) when (early.Includes(error.Status))
+        {
+            // End the stream instead of the watch, because clients retry a stream.
+            throw EarlyRefusals.Starting.ToException();
+        }
+        catch (RpcException error)
+        {
+            // The refusal ends the watch, but not the stream. etcd's Go client compares the whole text to decide whether to log in again.
+            return $"rpc error: code = {error.StatusCode} desc = {error.Status.Detail}";
+        }
+    }
+
+    private static async Task ReceiveAsync(
+        IAsyncStreamReader<WatchRequest> requests, WatchStream stream, CancellationToken cancellationToken)
+    {
+        try
+        {
+            // The watches continue after the client closes its request stream.
+            while (await requests.MoveNext(cancellationToken)) await stream.EnqueueAsync(requests.Current, cancellationToken);
+        }
+        catch (Exception error) when (error is not OperationCanceledException)
+        {
+            stream.Fail(error);
+        }
+    }
+}

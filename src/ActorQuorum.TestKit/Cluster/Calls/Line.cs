@@ -1,0 +1,23 @@
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Calls;
+
+/// <summary>One direction of a call. Like TCP, it keeps the order, and holds everything back while packets are dropped.</summary>
+internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess receiver)
+{
+    private static readonly TimeSpan s_resendPeriod = TimeSpan.FromMilliseconds(500);
+
+    private readonly Queue<Action> _underWay = [];
+
+    public void Send(Action arrive)
+    {
+        _underWay.Enqueue(arrive);
+        if (_underWay.Count == 1) receiver.After(link.NextLatency(), Deliver);
+    }
+
+    private void Deliver()
+    {
+        if (!link.Reaches(node)) receiver.After(s_resendPeriod, Deliver);
+        else while (_underWay.TryDequeue(out var arrive)) arrive();
+    }
+}

@@ -1,0 +1,42 @@
+using System.IO.Pipelines;
+using System.Net;
+using ActorQuorum.Server.Calls;
+using Grpc.Core;
+using Microsoft.Extensions.Primitives;
+
+namespace ActorQuorum.TestKit.Cluster.Calls;
+
+/// <summary>The server's end of a call. It has no deadline, because the client resets the call then.</summary>
+internal sealed class ServedCall(Metadata headers, Action<byte[]> answer, CancellationToken aborted) : ClientCall
+{
+    private readonly List<IDisposable> _resources = [];
+
+    public Inbox Requests { get; } = new();
+
+    public override CancellationToken Aborted { get; set; } = aborted;
+
+    public override PipeWriter Body { get; } = new FrameSplitter(answer);
+
+    public override IPEndPoint? Client => null;
+
+    public override IPEndPoint? Server => null;
+
+    public override bool IsLocal => true;
+
+    public override bool IsTls => false;
+
+    public override CertificateUser? Certificate => null;
+
+    public override StringValues GetHeader(string name) =>
+        headers.Get(name) is not { } header ? default(StringValues)
+        : header.IsBinary ? Convert.ToBase64String(header.ValueBytes)
+        : header.Value;
+
+    public override void KeepUntilEnd(IDisposable resource) => _resources.Add(resource);
+
+    public override IDisposable? ExemptBuffers(long sizeBytes) => null;
+
+    public override void Abort() => throw new InvalidOperationException("a simulated client reads everything, so it cannot stall");
+
+    public void End() => _resources.ForEach(resource => resource.Dispose());
+}

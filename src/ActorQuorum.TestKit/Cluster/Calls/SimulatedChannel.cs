@@ -1,0 +1,162 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.TestKit.Processes;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.TestKit.Cluster.Calls;
+
+/// <summary>Replaces HTTP/2 in a client. Its calls end with the statuses that Grpc.Net.Client gives.</summary>
+internal sealed class SimulatedChannel(
+    Entrance entrance, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens) : CallInvoker, IChannel
+{
+    /// <summary>A message arrives whole, so no headers come before it.</summary>
+    private static readonly Task<Metadata> s_noHeaders = new TaskCompletionSource<Metadata>().Task;
+
+    private readonly CancellationTokenSource _closed = new();
+    private SimulatedServer? _server;
+    private uint _dials;
+    private TimeSpan _opensUntil;
+
+    public CallInvoker Calls => this;
+
+    public bool HasEverConnected { get; private set; }
+
+    public bool IsOpening => _server is not null && entrance.Cluster.Now < _opensUntil;
+
+    public long ReceivedBytes => 0;
+
+    public void Reconnect() => _server = null;
+
+    public void Dispose() => _closed.Cancel();
+
+    /// <summary>It awaits nothing, and so needs only the process that runs it, which stands for the threads outside the pool.</summary>
+    public void KeepAliveWithoutPool(LeaseRenewal renewal)
+    {
+        var options = new CallOptions(deadline: Scheduler.UtcNow + renewal.Timeout);
+        var call = new SimulatedCall(entrance, link, SimulatedProcess.Current, options, CancellationToken.None);
+        var isRenewed = false;
+        call.Answered = answer => isRenewed |= answer is not null && LeaseKeepAliveResponse.Parser.ParseFrom(answer).TTL > 0;
+        call.Ended = () => renewal.Done(isRenewed);
+        if (_closed.IsCancellationRequested || entrance.Dial(address, renewal.DialNumber) is not { IsRunning: true } node)
+        {
+            call.Cancel();
+            return;
+        }
+
+        Metadata headers = [.. WatchProtocol.RequireLeader];
+        if (renewal.Token is not null) headers.Add("authorization", renewal.Token);
+        call.Open(entrance.Cluster.Servers.Of(node), EtcdMethods.LeaseKeepAlive.FullName, headers, onBroken: static () => { });
+        call.Send(requests => requests.Add(new LeaseKeepAliveRequest { ID = renewal.Id }.ToByteArray()));
+        call.Send(requests => requests.End());
+    }
+
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
+    {
+        var call = AsyncDuplexStreamingCall(method, host, options);
+        _ = call.RequestStream.WriteAsync(request);
+        return new(ReadAsync(), call.ResponseHeadersAsync, call.GetStatus, call.GetTrailers, call.Dispose);
+
+        async Task<TResponse> ReadAsync()
+        {
+            await call.ResponseStream.MoveNext().AnyContext();
+            return call.ResponseStream.Current;
+        }
+    }
+
+    public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options)
+    {
+        ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
+        var call = new SimulatedCall(entrance, link, process(), options, _closed.Token);
+        _ = OpenAsync(call, method.FullName, [.. options.Headers ?? []]);
+        return new(
+            new RequestWriter<TRequest>(call, method.RequestMarshaller), call.Answers.Read(method.ResponseMarshaller),
+            s_noHeaders, () => throw new NotSupportedException(), () => Metadata.Empty, call.Cancel);
+    }
+
+    public override TResponse BlockingUnaryCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
+
+    public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
+
+    public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException();
+
+    private static RpcException NotConnected(string reason) =>
+        new(new(StatusCode.Unavailable, "", new NotConnectedException(reason, cause: null, isTlsError: false)));
+
+    private async Task OpenAsync(SimulatedCall call, string method, Metadata headers)
+    {
+        try
+        {
+            var isProbe = headers.Get(IChannel.ProbeHeader) is not null;
+            var token = tokens is null ? null : await tokens(method, isProbe, CancellationToken.None).AnyContext();
+            if (token is not null) headers.Add("authorization", token);
+            if (call.Answers.HasEnded) return;
+            var server = await ConnectAsync().AnyContext();
+            if (call.Answers.HasEnded) return;
+            call.Answered = _ => _opensUntil = _server == server ? default : _opensUntil;
+            call.Open(server, method, headers, onBroken: () => _server = _server == server ? null : _server);
+        }
+        catch (RpcException error)
+        {
+            call.End(error.Status, error.Trailers);
+        }
+        catch (ObjectDisposedException)
+        {
+            call.Cancel();
+        }
+    }
+
+    private async Task<SimulatedServer> ConnectAsync()
+    {
+        var isProxy = entrance.Kind == EntranceKind.Proxy;
+        var isNew = _server is null || (_server.Process.IsStopped && link.Reaches(_server.Node));
+        if (!isNew && !isProxy) return _server!;
+
+        var node = entrance.Dial(address, _dials++);
+        if (isNew && node is not null && !await WaitForHandshakeAsync(node).AnyContext()) throw NotConnected("no connection in 2 s");
+        HasEverConnected |= isProxy;
+        if (node is not { IsRunning: true }) throw isProxy ? ForeignResponse.ToException(503) : NotConnected("Connection refused");
+
+        HasEverConnected = true;
+        if (isNew) _opensUntil = entrance.Cluster.Now + Dialer.Timeout;
+        return _server = entrance.Cluster.Servers.Of(node);
+    }
+
+    /// <summary>TCP repeats a lost handshake after a second.</summary>
+    private async Task<bool> WaitForHandshakeAsync(SimulatedNode node)
+    {
+        for (var attempt = 0; attempt < 2; attempt++)
+        {
+            if (link.Reaches(node)) return true;
+            if (link.ResetsConnections) throw NotConnected("Connection refused");
+            await Task.Delay(Dialer.Timeout / 2, Scheduler.Time).AnyContext();
+        }
+
+        return false;
+    }
+
+    private sealed class RequestWriter<T>(SimulatedCall call, Marshaller<T> marshaller) : IClientStreamWriter<T>
+    {
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(T message)
+        {
+            var bytes = EncodedMessage.Encode(message, marshaller).Bytes.ToArray();
+            call.Send(requests => requests.Add(bytes));
+            return Task.CompletedTask;
+        }
+
+        public Task CompleteAsync()
+        {
+            call.Send(requests => requests.End());
+            return Task.CompletedTask;
+        }
+    }
+}

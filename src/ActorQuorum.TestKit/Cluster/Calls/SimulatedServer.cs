@@ -1,0 +1,106 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Server;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Metrics;
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Processes;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.TestKit.Cluster.Calls;
+
+/// <summary>The production services and handler of one process of a node, without Kestrel and its limits.</summary>
+#pragma warning disable CA1001 // The services end with their simulated process, and hold nothing outside the simulation.
+internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILogger
+#pragma warning restore CA1001
+{
+    private readonly Dictionary<string, (IMethod Method, Func<ServedCall, Task> HandleAsync)> _methods = [];
+    private readonly ProgramProcess _program;
+    private readonly NodeServices _services;
+
+    public SimulatedServer(ProgramHost host, SimulatedNode node)
+    {
+        var simulation = host.Cluster.Simulation;
+        Node = node;
+        _program = new(host, $"the server of {node.Name}", new(simulation, new(simulation)) { Host = node.Process });
+
+        // A meter would stay registered in the test's process. A disposed one records nothing.
+        using var instruments = new ServerInstruments(this, node.Name, MemoryBudget.Unlimited);
+
+        // A watch that waits at the gate would continue on the thread pool.
+        var server = new ServiceHost(MemoryBudget.Unlimited, instruments, _program.Time, this) { MaxCatchUps = int.MaxValue };
+        _services = new(new ServedNode(host.Cluster, node), node.Options.Limits, node.Options.Server, server);
+        _services.AddTo(this);
+    }
+
+    public SimulatedNode Node { get; }
+
+    public SimulatedProcess Process => _program.Process;
+
+    public void Serve(string path, ServedCall call, Action<Status, Metadata> end) => _program.Start(async () =>
+    {
+        try
+        {
+            var (method, handleAsync) = _methods[path];
+            var refusal = _services.Startup.IsStarting ? await _services.Handler.WaitForStartAsync(call, method)
+                : _services.Leader.ShouldReject(call) ? ErrorTable.NoLeader
+                : Status.DefaultSuccess;
+            if (refusal.StatusCode != StatusCode.OK) throw refusal.ToException();
+
+            await using var supervision = method.Type == MethodType.Unary ? null : _services.Leader.Supervise(call);
+            call.Begin(path, DateTime.MaxValue, call.Aborted);
+            await handleAsync(call);
+            await _services.Clients.WriteAsync(call, call.LongAnswer ?? default);
+            end(Status.DefaultSuccess, Metadata.Empty);
+        }
+        catch (RpcException error)
+        {
+            end(new(error.StatusCode, error.Status.Detail), error.Trailers);
+        }
+        catch (OperationCanceledException) when (call.Aborted.IsCancellationRequested)
+        {
+            // The client has gone.
+        }
+        finally
+        {
+            call.End();
+        }
+    });
+
+    public void Add<TService>(TService service, Action<ServiceBinderBase, TService> bind)
+        where TService : class => bind(this, service);
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) => Add(method, async call =>
+    {
+        var requests = call.Requests.Read(method.RequestMarshaller);
+        await requests.MoveNext(call.Aborted);
+        var answer = await _services.Handler.HandleAsync(requests.Current, call, handler!);
+        await new FrameWriter<TResponse>(call.Body, method.ResponseMarshaller).WriteAsync(answer);
+    });
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) => Add(method, call =>
+    {
+        var answers = new FrameWriter<TResponse>(call.Body, method.ResponseMarshaller);
+        return _services.Handler.HandleAsync(call.Requests.Read(method.RequestMarshaller), answers, call, handler!);
+    });
+
+    public override void AddMethod<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler)
+    {
+        // QuorumClient calls no method of this kind.
+    }
+
+    IDisposable? ILogger.BeginScope<TState>(TState state) => null;
+
+    bool ILogger.IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
+
+    /// <summary>An internal error fails the run. The client would hide it by retrying.</summary>
+    void ILogger.Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? error, Func<TState, Exception?, string> formatter)
+    {
+        if (logLevel >= LogLevel.Error) Process.Lifetime.Fail(new InvalidOperationException(formatter(state, error), error));
+    }
+
+    private void Add(IMethod method, Func<ServedCall, Task> handleAsync) => _methods[method.FullName] = (method, handleAsync);
+}
