@@ -20,6 +20,9 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
 
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
 
+    /// <summary>The last call that was given up in an outage. No other call waits while it is still trying.</summary>
+    private volatile Task? _abandoned;
+
     public LocalCopy Copy { get; } = new(store, StoreRange.StartingWith(prefix));
 
     /// <summary>Reads the store, because data protection must see the key that it has just added. In an outage, it uses the copy.</summary>
@@ -54,10 +57,16 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     {
         if (Copy.Current.Problem is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } outage)
             throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
+        if (_abandoned is { IsCompleted: false } && store.Leases.Outage is { } lasting) throw lasting;
 
         // The thread pool avoids a deadlock on the caller's synchronization context.
         var working = Task.Run(work);
-        if (Task.WaitAny([working], s_maxOutageWait) < 0 && store.Leases.Outage is { } cutOff) throw cutOff;
+        if (Task.WaitAny([working], s_maxOutageWait) < 0 && store.Leases.Outage is { } cutOff)
+        {
+            _abandoned = working;
+            throw cutOff;
+        }
+
         return working.GetAwaiter().GetResult();
     }
 
