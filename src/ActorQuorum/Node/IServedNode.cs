@@ -13,7 +13,7 @@ namespace ActorQuorum.Node;
 /// <summary>The features of a node that the server needs beyond the public API.</summary>
 internal interface IServedNode : IWatchSource
 {
-    /// <summary>What the node's actors publish, if it has any. It is cheaper to read than the whole status.</summary>
+    /// <summary>The view that the node's actors publish, or null without actors. It is cheaper to read than the whole status.</summary>
     ReplicaView? View => null;
 
     /// <summary>The users and roles as of the node's last applied entry.</summary>

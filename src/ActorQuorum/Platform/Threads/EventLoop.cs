@@ -15,8 +15,10 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     private const int RunsPerPass = 64;
     private static readonly TimeSpan s_timePerPass = TimeSpan.FromMilliseconds(10);
 
-    // The pool counts as blocked if it has not started the loop within the first time. It is tried again after the second.
+    /// <summary>The pool counts as blocked if it has not started the loop within this time.</summary>
     private const int MaxPoolDelayMs = 50;
+
+    /// <summary>A blocked pool is tried again after this time.</summary>
     private const int PoolAvoidanceMs = 2000;
 
     [ThreadStatic]
@@ -40,7 +42,7 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     private List<Action> _afterPassSpare = [];
     private int _isScheduled;
 
-    /// <summary>When the loop was handed to the pool, or zero if it does not wait there. Whoever clears this runs the loop.</summary>
+    /// <summary>The time at which the loop entered the pool's queue, or zero. The thread that clears it runs the loop.</summary>
     private long _queuedAtMs;
     private long _avoidsPoolUntilMs;
 
