@@ -25,6 +25,9 @@ internal static class WatchErrors
     public static QuorumException NotResumed(long revision, CallFailedException outage) =>
         new(QuorumError.NoLeader, $"no node can resume the watch at revision {revision}; last error: {outage.Message}.", outage);
 
+    public static CallFailedException Silent(Endpoint endpoint) =>
+        new(CallFailure.AnswerLost, "the node does not answer") { Address = endpoint.Address };
+
     /// <summary>Describes the end of a stream whose watches can resume.</summary>
     public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)
     {

@@ -145,8 +145,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         var error = serving.Exception?.InnerException;
         lock (buffers.Gate)
         {
+            var wasSilent = _pulse.IsSilent;
             HandleEnd(attempt.Endpoint, error);
-            if (_watches.Count > 0) throw WatchErrors.Interrupted(attempt.Endpoint, error);
+            if (_watches.Count > 0)
+                throw wasSilent ? WatchErrors.Silent(attempt.Endpoint) : WatchErrors.Interrupted(attempt.Endpoint, error);
             Stop();
             return true;
         }

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.AspNetCore.DataProtection;
+using ActorQuorum.Commands;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.ActorSystems;
@@ -76,13 +77,15 @@ public sealed class KeyRingTests
         await using var served = await ServedNode.StartAsync();
         await served.Store.PutAsync("keys/shop" + new string('a', 32), "<own/>").InTime();
         await served.Store.PutAsync("keys/shop-test" + new string('b', 32), "<shared/>").InTime();
+        await served.Store.PutAsync("keys/shop~" + new string('c', 32), "<marked/>").InTime();
+        await served.Store.PutAsync("keys/shop-test~" + new string('d', 32), "<foreign/>").InTime();
         using var shop = new QuorumXmlRepository(served.Store, "keys/shop");
         using var test = new QuorumXmlRepository(served.Store, "keys/shop-test");
 
         shop.StoreElement(new("new"), "");
         test.StoreElement(new("foreign"), "");
 
-        shop.GetAllElements().Select(element => element.Name.LocalName).ShouldBe(["own", "shared", "new"], ignoreOrder: true);
+        shop.GetAllElements().Select(element => element.Name.LocalName).ShouldBe(["own", "shared", "marked", "new"], ignoreOrder: true);
     }
 
     [Fact]
@@ -140,9 +143,42 @@ public sealed class KeyRingTests
         Should.Throw<QuorumException>(repository.GetAllElements).InnerException.ShouldBeOfType<QuorumException>();
     }
 
+    [Fact]
+    public async Task While_one_call_is_stuck_in_an_outage_the_next_ones_send_nothing()
+    {
+        var gateway = new CutOffGateway();
+        using var repository = new QuorumXmlRepository(new(gateway), "ring/");
+
+        for (var call = 0; call < 3; call++) Should.Throw<QuorumException>(() => repository.StoreElement(new("key"), ""));
+
+        await Eventually.ShouldBeAsync(() => gateway.Writes > 0, "the first call is sent");
+        gateway.Writes.ShouldBe(1);
+    }
+
     private static Task<WebApplication> StartAsync(string connection, string folder) => Replica.StartAsync(connection, builder =>
     {
         builder.Environment.ContentRootPath = folder;
         builder.Services.AddDataProtection().PersistKeysToQuorum();
     });
+
+    private sealed class CutOffGateway : IStoreGateway
+    {
+        private int _writes;
+
+        public int Writes => Volatile.Read(ref _writes);
+
+        public QuorumException Outage { get; } = new(QuorumError.NoLeader, "no node answers");
+
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        {
+            Interlocked.Increment(ref _writes);
+            return QueryAsync(command, default, cancellationToken);
+        }
+
+        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+            new TaskCompletionSource<CommandResult>().Task.WaitAsync(cancellationToken);
+
+        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+            throw new NotSupportedException("The copy never loads.");
+    }
 }

@@ -15,14 +15,6 @@ namespace ActorQuorum.Remoting.Sockets;
 /// </summary>
 internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 {
-    // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
-    private const int HeaderBytes = 64;
-
-    // A read can continue on the thread that polls all sockets. A busy connection must give that thread back.
-    private const int MaxReadsWithoutWait = 2;
-
-    private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
-
     private readonly Stream _stream;
     private readonly FrameBuffer _received;
     private readonly SocketTransport _transport;
@@ -32,8 +24,6 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 
     private SendBuffer _waiting = new();
     private SendBuffer _sending = new();
-    private long _reportedAtMs;
-    private bool _hasDelivered;
     private bool _hasWritten;
     private bool _isFlushScheduled;
     private bool _isSending;
@@ -135,6 +125,18 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
             CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
 
+    public void SendReceipt()
+    {
+        lock (_gate)
+        {
+            // The peer expects Akka's handshake as the first frame.
+            if (!_hasWritten || _isClosing || _isClosed || !HasRoomFor(0)) return;
+            _waiting.AppendFrame(LinkProgress.Receipt.Span);
+        }
+
+        ScheduleFlush();
+    }
+
     // Use reference equality. Akka's default compares addresses, which two connections can share.
     public override bool Equals(object? obj) => ReferenceEquals(this, obj);
 
@@ -146,18 +148,6 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
     {
         if (hadRoom) ScheduleFlush();
         else Fail("queue", $"more than {_transport.Options.SendQueueBytes} bytes are queued for it");
-    }
-
-    private void SendReceipt()
-    {
-        lock (_gate)
-        {
-            // The peer expects Akka's handshake as the first frame.
-            if (!_hasWritten || _isClosing || _isClosed || !HasRoomFor(0)) return;
-            _waiting.AppendFrame(LinkProgress.Receipt.Span);
-        }
-
-        ScheduleFlush();
     }
 
     private void ScheduleFlush()
@@ -244,11 +234,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         try
         {
             var reader = await ReadHandlerSource.Task.WaitAsync(_transport.Options.HandshakeTimeout).ConfigureAwait(false);
-            var reading = PollingThread.IsInUse
-    ? ReadOnPollingThreadAsync(reader)
-    : Task.Factory.StartNew(
-        () => ReadOnOwnThread(reader), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-            await reading.ConfigureAwait(false);
+            await new SocketReader(this, _transport, _received, reader).RunAsync().ConfigureAwait(false);
         }
         catch (FrameSizeException cause)
         {
@@ -263,63 +249,6 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
             Close(DisassociateInfo.Unknown);
             _received.Dispose();
         }
-    }
-
-    private async Task ReadOnPollingThreadAsync(IHandleEventListener reader)
-    {
-        for (var readsWithoutWait = 0; ;)
-        {
-            Deliver(reader);
-            await _transport.Load.WaitForRoomAsync().ConfigureAwait(false);
-            var read = _received.FillAsync();
-            readsWithoutWait = read.IsCompleted ? readsWithoutWait + 1 : 0;
-            if (!await read.ConfigureAwait(false)) break;
-            if (readsWithoutWait > MaxReadsWithoutWait) await PollingThread.LeaveAsync();
-        }
-    }
-
-    /// <summary>An asynchronous read would need the thread pool, which the program around the node may block.</summary>
-    private void ReadOnOwnThread(IHandleEventListener reader)
-    {
-        do
-        {
-            Deliver(reader);
-            if (_transport.Load.WaitForRoomAsync() is { IsCompleted: false } room) Task.WaitAny(room, Closed);
-        }
-        while (_received.Fill());
-    }
-
-    private void Deliver(IHandleEventListener reader)
-    {
-        var frames = _received.TakeComplete(_transport.Options.MaxFrameBytes + HeaderBytes);
-        EventLoop.Lend();
-        try
-        {
-            ReportLife(reader);
-            var isReceiptDue = Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, _received.IsInsideFrame);
-            if (isReceiptDue) SendReceipt();
-            while (frames.Length > 0)
-            {
-                var frame = FrameBuffer.Split(ref frames);
-                if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) Progress.RecordReceipt();
-                if (!_hasDelivered || !_transport.Lanes.TryDeliver(frame))
-                    reader.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
-                _hasDelivered = true;
-            }
-        }
-        finally
-        {
-            EventLoop.EndLending();
-        }
-    }
-
-    /// <summary>Akka's failure detector sees neither incomplete frames nor those of a lane. Its handshake must come first.</summary>
-    private void ReportLife(IHandleEventListener reader)
-    {
-        var nowMs = Environment.TickCount64;
-        if (!_hasDelivered || nowMs - _reportedAtMs < _transport.LifeReportMs) return;
-        _reportedAtMs = nowMs;
-        reader.Notify(s_heartbeat);
     }
 
     private void Fail(string kind, string reason)

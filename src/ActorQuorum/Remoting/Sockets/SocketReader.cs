@@ -1,0 +1,83 @@
+using ActorQuorum.Platform.Threads;
+using Akka.Remote.Transport;
+using Google.Protobuf;
+
+namespace ActorQuorum.Remoting.Sockets;
+
+/// <summary>Reads the frames of one connection, and passes them to their lane or to Akka.</summary>
+internal sealed class SocketReader(
+    SocketAssociation connection, SocketTransport transport, FrameBuffer received, IHandleEventListener listener)
+{
+    // Allowance for Akka's header, which Akka adds after checking a message against the frame limit.
+    private const int HeaderBytes = 64;
+
+    // A read can continue on the thread that polls all sockets. A busy connection must give that thread back.
+    private const int MaxReadsWithoutWait = 2;
+
+    private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
+
+    private long _reportedAtMs;
+    private bool _hasDelivered;
+
+    /// <summary>Returns when the peer has closed the connection.</summary>
+    public Task RunAsync() => PollingThread.IsInUse
+        ? ReadOnPollingThreadAsync()
+        : Task.Factory.StartNew(ReadOnOwnThread, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private async Task ReadOnPollingThreadAsync()
+    {
+        for (var readsWithoutWait = 0; ;)
+        {
+            Deliver();
+            await transport.Load.WaitForRoomAsync().ConfigureAwait(false);
+            var read = received.FillAsync();
+            readsWithoutWait = read.IsCompleted ? readsWithoutWait + 1 : 0;
+            if (!await read.ConfigureAwait(false)) break;
+            if (readsWithoutWait > MaxReadsWithoutWait) await PollingThread.LeaveAsync();
+        }
+    }
+
+    /// <summary>An asynchronous read would need the thread pool, which the program around the node may block.</summary>
+    private void ReadOnOwnThread()
+    {
+        do
+        {
+            Deliver();
+            if (transport.Load.WaitForRoomAsync() is { IsCompleted: false } room) Task.WaitAny(room, connection.Closed);
+        }
+        while (received.Fill());
+    }
+
+    private void Deliver()
+    {
+        var frames = received.TakeComplete(transport.Options.MaxFrameBytes + HeaderBytes);
+        EventLoop.Lend();
+        try
+        {
+            ReportLife();
+            var isReceiptDue = connection.Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, received.IsInsideFrame);
+            if (isReceiptDue) connection.SendReceipt();
+            while (frames.Length > 0)
+            {
+                var frame = FrameBuffer.Split(ref frames);
+                if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
+                if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
+                    listener.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
+                _hasDelivered = true;
+            }
+        }
+        finally
+        {
+            EventLoop.EndLending();
+        }
+    }
+
+    /// <summary>Akka's failure detector sees neither incomplete frames nor those of a lane. Its handshake must come first.</summary>
+    private void ReportLife()
+    {
+        var nowMs = Environment.TickCount64;
+        if (!_hasDelivered || nowMs - _reportedAtMs < transport.LifeReportMs) return;
+        _reportedAtMs = nowMs;
+        listener.Notify(s_heartbeat);
+    }
+}
