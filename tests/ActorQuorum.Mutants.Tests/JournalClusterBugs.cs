@@ -8,7 +8,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
 {
     private const string Node = "src/ActorQuorum/";
     private const string Appends = Node + "StateMachine/Appends/";
-    private const string Slicing = Node + "Journals/Slicing/";
+    private const string Slicing = "src/ActorQuorum.Journals/Slicing/";
 
     private static readonly ImmutableArray<Mutant> All =
     [

@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;

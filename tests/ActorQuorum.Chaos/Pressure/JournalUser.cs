@@ -1,4 +1,5 @@
 using ActorQuorum.Client;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.TestKit.Pressure;

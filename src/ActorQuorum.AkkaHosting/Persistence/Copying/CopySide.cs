@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Journal;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;

@@ -1,6 +1,7 @@
 using System.Runtime.Serialization;
 using System.Text;
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;

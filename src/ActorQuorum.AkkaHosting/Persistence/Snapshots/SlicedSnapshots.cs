@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;

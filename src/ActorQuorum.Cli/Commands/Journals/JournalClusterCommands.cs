@@ -1,6 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.Files;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;

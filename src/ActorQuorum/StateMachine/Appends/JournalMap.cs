@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 
 namespace ActorQuorum.StateMachine.Appends;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Index;
 
 namespace ActorQuorum.StateMachine.Appends;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.StateMachine.Appends;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
+using ActorQuorum.Commands;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;

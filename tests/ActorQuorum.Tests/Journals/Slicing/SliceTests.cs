@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Appends;
 using Xunit.Abstractions;

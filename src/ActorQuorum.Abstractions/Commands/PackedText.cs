@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.Commands;
 
 /// <summary>Encodes any string without loss: as UTF-8, or as 0xff and UTF-16 if it contains a lone surrogate.</summary>
 internal static class PackedText

@@ -1,6 +1,6 @@
 using System.Security.Cryptography;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.Commands;
 
 /// <summary>A persistence id or a tag as part of a key. No name is a prefix of another, and none is longer than 65 bytes.</summary>
 internal readonly struct KeyName

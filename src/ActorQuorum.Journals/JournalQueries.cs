@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;

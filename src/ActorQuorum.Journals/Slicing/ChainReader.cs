@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.Commands;
 
 /// <summary>Divides the persistence ids among clusters. Stored data depends on this function, so it never changes.</summary>
 internal static class Slices

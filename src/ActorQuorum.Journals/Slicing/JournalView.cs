@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
