@@ -125,6 +125,7 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.MapJournal => EtcdMethods.MapJournal,
             CommandKind.PurgeJournal => EtcdMethods.PurgeJournal,
             CommandKind.NoteDelete => EtcdMethods.NoteDelete,
+            CommandKind.ChangeJournal => EtcdMethods.ChangeJournal,
             CommandKind.Put => s_put,
             CommandKind.DeleteRange => s_deleteRange,
             CommandKind.Txn => s_txn,

@@ -23,9 +23,9 @@ internal static class CommandSender
             var result = await store.SendAsync(kind, request.Written, cancellationToken).AnyContext();
             if (result.Code == Refusal.UnknownCommand.Code) return null;
 
-            // Version 0.9 takes the flag of a strict append for a mistake.
+            // An earlier release takes the new flag of an append for a mistake.
             var isMalformed = result.Error == Refusal.MalformedMessage.Error;
-            if (isMalformed && kind == CommandKind.Append && AppendBatch.HasStrictFlag(request.Written)) return null;
+            if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
             return QuorumStore.EnsureSuccess(result).Payload;
         }
         catch (QuorumException e) when (e.Error == QuorumError.UpgradeNeeded)

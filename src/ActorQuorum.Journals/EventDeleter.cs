@@ -15,6 +15,9 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 
     private readonly StoreReader _reader = new(store);
 
+    /// <summary>Gets each command first. It returns false if the cluster has no records, and the command is then sent as it is.</summary>
+    public Func<DeleteBatch?, RecordTrim?, Task<bool>>? TrySendWithRecord { get; init; }
+
     /// <summary>Returns the last sequence number that a delete may remove. Events that are stored during the delete must stay.</summary>
     /// <param name="to">The last sequence number to delete.</param>
     /// <param name="head">The head before the delete.</param>
@@ -69,6 +72,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 
     private async Task SendAsync(DeleteBatch deletes, CancellationToken cancellationToken)
     {
+        if (TrySendWithRecord is { } send && await send(deletes, null).AnyContext()) return;
         if (await store.TrySendAsync(CommandKind.DeleteEvents, deletes.Encode(), cancellationToken).AnyContext() is not null) return;
         var records = deletes.Entries.Where(entry => entry.Tag.Span.IsEmpty).Select(entry => keys.Record(deletes.Id, entry.LastSequenceNr));
         var all = records.Concat(deletes.Entries.Select(entry => Txn.Wrap(deletes.GetKey(entry))));
@@ -80,7 +84,8 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     {
         if (record.Events[0].SequenceNr > to) return;
         var trim = new RecordTrim(keys, id, record.LastSequenceNr, to);
-        if (await store.TrySendAsync(CommandKind.TrimEvents, trim.Encode(), cancellationToken).AnyContext() is null)
+        var isSent = TrySendWithRecord is { } send && await send(null, trim).AnyContext();
+        if (!isSent && await store.TrySendAsync(CommandKind.TrimEvents, trim.Encode(), cancellationToken).AnyContext() is null)
             await RewriteAsync(entry, to, cancellationToken).AnyContext();
 
         // If this fails, the entries stay, and queries pass over them.

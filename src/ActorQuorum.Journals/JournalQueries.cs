@@ -11,8 +11,14 @@ namespace ActorQuorum.Journals;
 
 internal readonly record struct FoundEvent(long Offset, string PersistenceId, StoredEvent Event)
 {
+    /// <summary>The offset of an event that was read by its persistence id for an export.</summary>
+    public const long NoOffset = -1;
+
     /// <summary>Where a query resumes after this event. Null if <see cref="Offset"/> says that.</summary>
     public JournalPosition? Position { get; init; }
+
+    /// <summary>The number of the cluster that has issued <see cref="Offset"/>.</summary>
+    public int Cluster { get; init; }
 
     public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);
 }
@@ -52,7 +58,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         while (from <= to)
         {
             var (head, revision) = await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
-            var highest = Head.Decode(head);
+            var record = IdRecord.Decode(head);
+            if (record.IsErasing) throw Erased(persistenceId, from - 1);
+            var highest = record.Head;
             if (isLive && await ReadOffsetsAsync(cancellationToken).AnyContext() is var (issued, _))
             {
                 // After a restore, new events can have sequence numbers that this query has passed.
@@ -60,8 +68,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                 if (highest >= from && highest > 0) seen = issued.Last;
             }
 
-            createdAt ??= head?.CreateRevision;
-            if (createdAt != head?.CreateRevision || (highest > 0 && highest < KnownHighest)) throw Erased(persistenceId, from - 1);
+            if (highest > 0) createdAt ??= record.CreatedAt;
+            if ((createdAt ?? record.CreatedAt) != record.CreatedAt || (highest > 0 && highest < KnownHighest))
+                throw Erased(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
             if (!isLive || highest >= to) yield break;
@@ -105,6 +114,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
         }
     }
+
+    /// <exception cref="UnknownOffsetException">This cluster has not issued the offset, or has lost it.</exception>
+    public async Task RequireIssuedAsync(long offset, CancellationToken cancellationToken) =>
+        Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
 
     /// <summary>Returns the offset after which only this many events follow. Their offsets are held in memory.</summary>
     public async Task<long> FindFromEndAsync(string? tag, int count, CancellationToken cancellationToken)
@@ -224,7 +237,10 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             ? "If the cluster was restored or recovered, the reader has seen events that are lost. "
                 + $"Rebuild its result without an offset, or continue from offset {end} to get the events since then."
             : "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
-        throw new UnknownOffsetException($"The journal '{keys.Prefix}' has not issued the offset {offset}. {advice}", offset, end);
+        throw new UnknownOffsetException($"The journal '{keys.Prefix}' has not issued the offset {offset}. {advice}", offset, end)
+        {
+            PrecedesAllEvents = issued.Eras.All(era => era.Last == 0 || era.First > offset),
+        };
     }
 
     /// <summary>Returns no events if the record belongs to other slices, or was deleted after the index was read.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
@@ -12,8 +13,9 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(1);
 
     private readonly TxnCommitter _transactions = new(store, keys);
-    private long _strictRefusedAt;
-    private long _appendRefusedAt;
+
+    /// <summary>When the cluster last refused the form of each feature level, beginning with <see cref="FeatureLevel.Appends"/>.</summary>
+    private readonly long[] _refusedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
 
     /// <inheritdoc cref="AppendBatch.ShareId"/>
     public long? ShareId { get; init; }
@@ -60,30 +62,30 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private static bool IsRecent(ref long refusedAt) =>
         Volatile.Read(ref refusedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_askAgainAfter;
 
-    /// <summary>Returns null if the cluster cannot append. At feature level 8, it appends without the check for a hole.</summary>
+    /// <summary>Tries the newest form first, because each checks more than the one before. Returns null if the cluster has none.</summary>
     private async Task<ReadOnlyMemory<byte>?> TryAppendAsync(List<RecordWrite> writes)
     {
-        if (ShareId is not null) return await SendAsync(writes, isStrict: true).AnyContext() ?? throw CommandSender.LacksClusters();
-        if (!IsRecent(ref _strictRefusedAt))
+        for (var level = FeatureLevel.IdRecords; level >= FeatureLevel.Appends; level--)
         {
-            if (await SendAsync(writes, isStrict: true).AnyContext() is { } refused) return refused;
-            Volatile.Write(ref _strictRefusedAt, Scheduler.Time.GetTimestamp());
+            var isLastChance = ShareId is not null && level == FeatureLevel.JournalClusters;
+            if (!isLastChance && IsRecent(ref _refusedAt[level - FeatureLevel.Appends])) continue;
+            if (await SendAsync(writes, level).AnyContext() is { } results) return results;
+            if (isLastChance) throw CommandSender.LacksClusters();
+            Volatile.Write(ref _refusedAt[level - FeatureLevel.Appends], Scheduler.Time.GetTimestamp());
         }
 
-        if (IsRecent(ref _appendRefusedAt)) return null;
-        var answer = await SendAsync(writes, isStrict: false).AnyContext();
-        if (answer is null) Volatile.Write(ref _appendRefusedAt, Scheduler.Time.GetTimestamp());
-        return answer;
+        return null;
     }
 
-    private Task<ReadOnlyMemory<byte>?> SendAsync(List<RecordWrite> writes, bool isStrict)
+    private Task<ReadOnlyMemory<byte>?> SendAsync(List<RecordWrite> writes, int level)
     {
-        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, isStrict, ShareId);
+        var request = AppendBatch.Begin(keys, writes.Count, (writes.Count + 1) * UsualRecordBytes, sharing, level, ShareId);
         var scratch = new PackedWriter(UsualRecordBytes);
         foreach (var write in writes)
         {
             write.AddTo(request, scratch);
             if (ShareId is not null) request.Number(write.Continues ? 1 : 0);
+            if (level >= FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, write.Writer, write.KnownWriter);
         }
 
         return store.TrySendAsync(CommandKind.Append, request, CancellationToken.None);
@@ -92,7 +94,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private async Task FailAsync(RecordWrite write)
     {
         var (head, _) = await new StoreReader(store).GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
-        write.Refuse(Head.Decode(head));
+        write.Refuse(IdRecord.Decode(head));
     }
 
     private async Task<Exception?> CommitInTransactionsAsync(List<RecordWrite> writes)

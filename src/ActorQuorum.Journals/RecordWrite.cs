@@ -36,6 +36,18 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     /// <inheritdoc cref="AppendRecord.Continues"/>
     public bool Continues { get; set; }
 
+    /// <inheritdoc cref="AppendRecord.KnownWriter"/>
+    public int? KnownWriter { get; set; }
+
+    /// <inheritdoc cref="AppendRecord.Writer"/>
+    public int Writer
+    {
+        get => field != 0 ? field : field = _events[^1].Writer;
+        init;
+    }
+
+    public long LastSequenceNr => _events[^1].SequenceNr;
+
     /// <summary>Whether the head is expected to be missing.</summary>
     private bool IsFirst => knownHighest == 0;
 
@@ -48,14 +60,10 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         SizeBytes += sizeBytes;
     }
 
-    public void Refuse(long head)
+    public void Refuse(IdRecord stored)
     {
-        ConflictingHead = head;
-        TrySetException(new QuorumException(QuorumError.Refused, head < knownHighest
-            ? $"the journal ends at sequence number {head}, but this writer is at {knownHighest}, so its events would leave a hole. "
-                + "The cluster may have been restored. Restart this actor so that it recovers"
-            : $"another writer has stored events up to sequence number {head}, but this one knows only {knownHighest}. "
-                + "Run one actor for each persistence id, and restart this actor so that it recovers"));
+        ConflictingHead = stored.IsErasing ? long.MaxValue : stored.Head;
+        TrySetException(RecordErrors.Unexpected(stored, knownHighest));
     }
 
     /// <summary>Returns a write that stores the same events as the first ones of their id.</summary>
@@ -91,7 +99,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     private RecordWrite Copy(long highest)
     {
-        var copy = new RecordWrite(persistenceId, highest, cancellationToken);
+        var copy = new RecordWrite(persistenceId, highest, cancellationToken) { Writer = Writer, KnownWriter = KnownWriter };
         copy.Add([.. _events], SizeBytes);
         return copy;
     }

@@ -11,12 +11,22 @@ namespace ActorQuorum.Journals;
 /// <param name="ChunkedBytes">The total size of the chunks.</param>
 internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Guid? Upload = null, int ChunkedBytes = 0)
 {
+    /// <summary>The last stored event in the snapshot's state. Null if no actor of a journal in a quorum has saved it.</summary>
+    public EventMark? Basis { get; init; }
+
+    /// <summary>The key prefix of that journal.</summary>
+    public string Journal { get; init; } = "";
+
     public static SnapshotManifest Decode(KeyValue entry)
     {
         var reader = new PackedReader(entry);
         var timestamp = new DateTime(reader.Number(), (DateTimeKind)reader.Number());
         var payload = new Payload((int)reader.Number(), reader.Text(), reader.Bytes().ToArray());
-        return reader.Number() is var bytes and > 0 ? new(timestamp, payload, reader.Id(), checked((int)bytes)) : new(timestamp, payload);
+        var manifest = new SnapshotManifest(timestamp, payload);
+        if (reader.Number() is var bytes and > 0) manifest = manifest with { Upload = reader.Id(), ChunkedBytes = checked((int)bytes) };
+        if (reader.IsAtEnd) return manifest;
+        manifest = manifest with { Basis = new(reader.Number(), reader.Mark()), Journal = reader.Text() };
+        return PersistenceKeys.IsName(manifest.Journal) ? manifest : throw reader.Damaged();
     }
 
     public ByteString Encode()
@@ -24,6 +34,7 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var writer = new PackedWriter().Number(Timestamp.Ticks).Number((int)Timestamp.Kind)
             .Number((uint)Payload.SerializerId).Text(Payload.Manifest).Bytes(Payload.Bytes).Number(ChunkedBytes);
         if (Upload is { } upload) writer.Bytes(upload.ToByteArray(bigEndian: true));
+        if (Basis is { } basis) writer.Number(basis.SequenceNr).Mark(basis.Writer).Text(Journal);
         return writer.ToValue();
     }
 }

@@ -15,6 +15,9 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     /// <summary>A node answers a read of up to 256 keys without starting a thread.</summary>
     private static readonly Pager s_pager = new(MaxKeys: 256, PageBytes: 192 << 10, MaxGrowth: 8) { ReadsAhead = true };
 
+    /// <summary>Replaces the store's own way to read.</summary>
+    public Func<RangeRequest, CancellationToken, Task<(RangeResponse Response, long Revision)>>? Send { get; init; }
+
     public static RangeRequest Request(KeyInterval keys, int limit) =>
         new() { Key = Txn.Wrap(keys.Start), RangeEnd = Txn.Wrap(keys.RangeEnd), Limit = limit };
 
@@ -25,7 +28,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         {
             try
             {
-                return await store.RangeAsync(request, cancellationToken).AnyContext();
+                return await (Send?.Invoke(request, cancellationToken) ?? store.RangeAsync(request, cancellationToken)).AnyContext();
             }
             catch (QuorumException e) when (waitsForQuorum && e.IsTemporary)
             {

@@ -6,6 +6,17 @@ internal sealed record StoredEvent(long SequenceNr, long Timestamp, string Write
     /// <summary>If set, this stands for all events of a record that cannot be decoded.</summary>
     public InvalidDataException? Damage { get; private init; }
 
+    /// <summary>The mark of the writer: the 32-bit FNV-1a hash of its guid's UTF-16 units. It is zero only for a damaged event.</summary>
+    public int Writer
+    {
+        get
+        {
+            var hash = 0x811c_9dc5u;
+            foreach (var unit in WriterGuid) hash = (hash ^ unit) * 0x0100_0193u;
+            return Damage is null ? (int)Math.Max(hash, 1) : 0;
+        }
+    }
+
     public static StoredEvent Damaged(long lastSequenceNr, InvalidDataException damage) =>
         new(lastSequenceNr, 0, "", "", [], new(0, "", [])) { Damage = damage };
 

@@ -20,6 +20,15 @@ internal static class Txn
     public static Compare ModifiedBefore(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Less, ModRevision = revision };
 
+    public static Compare CreatedAt(ByteString key, long revision) =>
+        new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision };
+
+    public static Compare HasValueBelow(ByteString key, ByteString value) =>
+        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = value };
+
+    public static Compare HasValueAbove(ByteString key, ByteString value) =>
+        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Greater, Value = value };
+
     public static Compare HasValue(ByteString key, ByteString value) =>
         new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Equal, Value = value };
 

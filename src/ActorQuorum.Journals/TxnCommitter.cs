@@ -43,7 +43,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
     private async Task ResolveConflictAsync(RecordWrite write)
     {
         var (head, _) = await _reader.GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
-        write.Refuse(Head.Decode(head));
+        write.Refuse(IdRecord.Decode(head));
     }
 
     /// <summary>Returns false if the comparison of a head failed.</summary>

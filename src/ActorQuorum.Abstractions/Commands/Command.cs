@@ -98,6 +98,9 @@ internal enum CommandKind : byte
 
     /// <summary>A command: the state of another cluster that a delete of events or snapshots relies on.</summary>
     NoteDelete = 31,
+
+    /// <summary>A command: the record of a persistence id, or what a cluster knows about such records.</summary>
+    ChangeJournal = 32,
 }
 
 /// <summary>
@@ -141,7 +144,7 @@ internal static class Command
         query.Length >= PrefixBytes && (CommandKind)query.Span[1] is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive;
 
     public static bool IsForJournal(CommandKind kind) => kind is CommandKind.Append or CommandKind.DeleteEvents or CommandKind.TrimEvents
-        or CommandKind.MapJournal or CommandKind.PurgeJournal or CommandKind.NoteDelete;
+        or CommandKind.MapJournal or CommandKind.PurgeJournal or CommandKind.NoteDelete or CommandKind.ChangeJournal;
 
     public static bool IsTxn(ReadOnlyMemory<byte> command) =>
         command.Length >= PrefixBytes && (CommandKind)command.Span[1] == CommandKind.Txn;

@@ -23,7 +23,13 @@ public sealed class UnknownOffsetException : Exception
 
     /// <summary>
     /// <see cref="ResumeOffset"/> as text for <c>JournalOffset.Parse</c>, or null if it is not known. With several clusters, only this
-    /// text can say where to resume.
+    /// text can say where to resume, and only a query that fails at its start has one. So first start again from your stored offset.
     /// </summary>
     public string? ResumeText { get; internal init; }
+
+    /// <summary>Whether the cluster has only later events, as after the restore of a backup that had none.</summary>
+    internal bool PrecedesAllEvents { get; init; }
+
+    /// <summary>The number of the cluster that lacks its part of the offset.</summary>
+    internal int Cluster { get; init; }
 }

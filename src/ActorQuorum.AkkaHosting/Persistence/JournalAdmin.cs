@@ -1,5 +1,6 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Client;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using Akka.Actor;
 
@@ -78,14 +79,15 @@ public sealed class JournalAdmin
         ArgumentNullException.ThrowIfNull(name);
         foreach (var router in _routers)
         {
-            var tolerant = new JournalRouter(_store.Links, router.Keys) { ToleratesEmptyFirst = true };
+            var tolerant = new JournalRouter(_store.Links, router.Keys) { TakesAnyMap = true };
             if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
-            var accepting = new JournalGrowth(tolerant).AcceptAsync(name, endpoints: null, cancellationToken);
+            var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Current?.Map is not null };
+            var accepting = growth.AcceptAsync(name, endpoints: null, cancellationToken);
             await ExplainAsync(accepting, "accept the cluster", name).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Removes a persistence id with its events, snapshots and index entries. Stop its actor first.</summary>
+    /// <summary>Removes a persistence id with its events, snapshots and index entries. A running actor can store no more.</summary>
     /// <param name="persistenceId">The persistence id. It can begin again at sequence number 1 afterwards.</param>
     /// <param name="waitForFiles">
     /// Whether to wait until the bytes have left the files of every member. Each member rewrites all its files for that, and the call
@@ -97,14 +99,8 @@ public sealed class JournalAdmin
     public async Task<ErasedId> EraseAsync(string persistenceId, bool waitForFiles = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
-        var erasing = _routers.Select(router => new IdEraser(router, persistenceId).EraseAsync(waitForFiles, cancellationToken));
-        var results = await ExplainAsync(Task.WhenAll(erasing), "erase", persistenceId).ConfigureAwait(false);
-        return results.MaxBy(result => result.ErasedAt)! with
-        {
-            Events = results.Sum(result => result.Events),
-            Snapshots = results.Sum(result => result.Snapshots),
-            Clusters = [.. results.SelectMany(result => result.Clusters).Distinct()],
-        };
+        var eraser = new IdEraser(_routers[0], persistenceId) { Snapshots = _routers.ElementAtOrDefault(1) };
+        return await ExplainAsync(eraser.EraseAsync(waitForFiles, cancellationToken), "erase", persistenceId).ConfigureAwait(false);
     }
 
     private static async Task<T> ExplainAsync<T>(Task<T> work, string action, string name)

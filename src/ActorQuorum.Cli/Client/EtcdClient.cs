@@ -109,7 +109,10 @@ internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSp
     public Endpoint Open(string address) => new(address, login, tls, TlsFiles.Names);
 
     /// <summary>Opens another cluster with the same credentials.</summary>
-    public EtcdClient ForOtherCluster(IReadOnlyList<string> endpoints) => new(endpoints, timeout, login?.Copy(), tls);
+    public EtcdClient ForOtherCluster(IReadOnlyList<string> endpoints, bool logsIn = true) =>
+        new(endpoints, timeout, logsIn ? login?.Copy() : null, tls);
+
+    public bool HasLogin => login is not null;
 
     public void Dispose() => _session.Dispose();
 

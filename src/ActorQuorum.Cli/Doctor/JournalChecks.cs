@@ -9,9 +9,11 @@ namespace ActorQuorum.Cli.Doctor;
 
 /// <summary>Checks the journals that this cluster shares with others, and then the members of those others.</summary>
 /// <param name="etcd">This cluster.</param>
+/// <param name="named">The other clusters that the operator has named.</param>
 /// <param name="timeout">The limit for each call.</param>
-/// <param name="examine">Runs the checks of one cluster.</param>
-internal sealed class JournalChecks(EtcdClient etcd, TimeSpan timeout, Func<EtcdClient, Task<IReadOnlyList<Check>>> examine)
+/// <param name="judge">Runs the checks of one cluster.</param>
+internal sealed class JournalChecks(
+    EtcdClient etcd, NamedClusters named, TimeSpan timeout, Func<EtcdClient, ExaminedMember[], IReadOnlyList<Check>> judge)
 {
     private const int MaxJournals = 100;
 
@@ -25,7 +27,7 @@ internal sealed class JournalChecks(EtcdClient etcd, TimeSpan timeout, Func<Etcd
         {
             try
             {
-                using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), []);
+                using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), named, takesAnyMap: true);
                 if (connection.Router.Current?.Map is not null) checks.AddRange(await CheckAsync(connection));
             }
             catch (QuorumException)
@@ -63,13 +65,16 @@ internal sealed class JournalChecks(EtcdClient etcd, TimeSpan timeout, Func<Etcd
         List<Task<IEnumerable<Check>>> others = [];
         foreach (var cluster in clusters)
         {
-            if (cluster.Problem is { } problem && (cluster.Endpoints.Count > 0 || cluster.Name == connection.EntryName))
+            var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Links.IsNamed(cluster.Name);
+            var lacksLogin = cluster.Problem?.Message.Contains(EtcdClient.NoUserMessage, StringComparison.Ordinal) == true;
+            if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Its slices of '{prefix}' wait until then. The others go on.");
             if (cluster.PlannedSlices > 0)
                 check.Fail($"Adding cluster '{cluster.Name}' has not finished.", "Run the same `aq journal grow` again.");
-            if (cluster.Name == connection.EntryName) continue;
-            if (cluster.Endpoints.Count == 0) check.Unchecked.Add($"{cluster.Name} (no endpoints are recorded)");
-            else if (_examinedEndpoints.Add(string.Join(',', cluster.Endpoints))) others.Add(ExamineAsync(connection, cluster));
+            if (!isReachable) check.Unchecked.Add($"{cluster.Name} (no endpoints are recorded)");
+            else if (lacksLogin) check.Unchecked.Add($"{cluster.Name} (it needs a login: pass --user, and --cluster or --trust-map)");
+            else if (_examinedEndpoints.Add($"{cluster.Name} {string.Join(',', cluster.Endpoints)}"))
+                others.Add(ExamineAsync(connection, cluster));
         }
 
         return [check, .. (await Task.WhenAll(others)).SelectMany(found => found)];
@@ -79,7 +84,17 @@ internal sealed class JournalChecks(EtcdClient etcd, TimeSpan timeout, Func<Etcd
     {
         try
         {
-            var checks = await examine(connection.Connect(cluster.Endpoints));
+            var client = connection.Connect(cluster.Name, cluster.Endpoints);
+            var members = await new MemberExaminer(client, timeout).ExamineAllAsync();
+            List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : judge(client, members)];
+            if (cluster.Endpoints is [var only] && members.Length > 1 && Array.Exists(members, member => member.Address == only))
+            {
+                checks.Add(new("endpoints"));
+                checks[^1].Fail(
+                    $"The journal knows only one of {members.Length} members, {only}. Programs lose the cluster together with that member.",
+                    $"Run `aq journal accept {cluster.Name} {string.Join(',', members.Select(member => member.Address))}`.");
+            }
+
             foreach (var check in checks) check.Cluster = cluster.Name;
             return checks;
         }

@@ -3,10 +3,9 @@ using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
 
 namespace ActorQuorum.Cli.Journals;
-
-internal sealed record EventLine(int Number, string PersistenceId, StoredEvent Event);
 
 /// <summary>Reads the JSON lines that <see cref="EventOutput"/> writes.</summary>
 internal static class EventFile
@@ -20,21 +19,21 @@ internal static class EventFile
     private static readonly JsonDocumentOptions s_options = new() { MaxDepth = 65 };
 
     /// <exception cref="CommandFailedException">The file cannot be read, or a line is no event.</exception>
-    public static IEnumerable<EventLine> Read(string path)
+    public static IEnumerable<ExportItem> Read(string path)
     {
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
         if (input.IsPipe)
             throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save the events in a file.");
         while (input.ReadLine() is { } line)
         {
-            if (!string.IsNullOrWhiteSpace(line)) yield return Parse(path, input.LineNumber, line);
+            if (!string.IsNullOrWhiteSpace(line)) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };
         }
     }
 
     public static CommandFailedException Invalid(string path, int line, string problem) =>
         new(ExitCode.Usage, $"{path}, line {line}: {problem}. Nothing was imported.");
 
-    private static EventLine Parse(string path, int number, string line)
+    private static ExportItem Parse(string path, int number, string line)
     {
         try
         {
@@ -42,6 +41,7 @@ internal static class EventFile
             var json = document.RootElement;
             if (json.ValueKind != JsonValueKind.Object)
                 throw new FormatException("this is not an object. Use a file from `aq journal export`");
+            if (json.TryGetProperty("kind", out _)) return ParseOther(json, GetText(json, "persistence_id"));
             if (json.TryGetProperty("error", out _)) throw new FormatException("this event was damaged. Repair the line, or remove it");
             var sequenceNr = Get(json, "sequence_nr", "a whole number", value => value.GetInt64());
             if (sequenceNr < 1) throw new FormatException("\"sequence_nr\" must be at least 1");
@@ -52,7 +52,7 @@ internal static class EventFile
             if (tags.Length > MaxTags) throw new FormatException($"an event can have {MaxTags} tags");
             Array.Sort(tags, StringComparer.Ordinal);
             var stored = new StoredEvent(sequenceNr, timestamp, GetText(json, "writer"), GetText(json, "manifest"), tags, payload);
-            return new(number, GetText(json, "persistence_id"), stored);
+            return new ExportedEvent(new(FoundEvent.NoOffset, GetText(json, "persistence_id"), stored));
         }
         catch (JsonException e)
         {
@@ -63,6 +63,35 @@ internal static class EventFile
             throw Invalid(path, number, e.Message);
         }
     }
+
+    private static ExportItem ParseOther(JsonElement json, string id) => GetText(json, "kind") switch
+    {
+        "snapshot" => new ExportedSnapshot(id, GetCount(json, "sequence_nr"), ParseSnapshot(json)),
+        "record" => new ExportedRecord(
+            id, GetMark(json, "deleted_to"), Get(json, "needs_snapshot", "true or false", value => value.GetBoolean()),
+            Get(json, "checksum", "16 hexadecimal digits", value => ParseChecksum(ToText(value)))),
+        "loss" => new ExportedLoss(id, GetText(json, "error")),
+        _ => throw new FormatException("\"kind\" must be snapshot, record or loss. Use the newest aq"),
+    };
+
+    private static SnapshotManifest ParseSnapshot(JsonElement json)
+    {
+        var timestamp = Get(
+            json, "timestamp", "a time such as 2026-01-31T12:00:00Z",
+            value => DateTime.Parse(ToText(value), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind));
+        var payload = new Payload(
+            Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
+        return new(timestamp, payload) { Basis = json.TryGetProperty("last_event", out _) ? GetMark(json, "last_event") : null };
+    }
+
+    private static long ParseChecksum(string text) =>
+        long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : throw new FormatException();
+
+    private static EventMark GetMark(JsonElement json, string name) =>
+        new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));
+
+    private static long GetCount(JsonElement json, string name) =>
+        Get(json, name, "a whole number from 0", value => value.GetInt64() is >= 0 and var number ? number : throw new FormatException());
 
     private static T Get<T>(JsonElement json, string name, string wanted, Func<JsonElement, T> read)
     {

@@ -6,22 +6,28 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>Reaches all clusters of a journal from any one of them, with the same login and certificates.</summary>
+/// <summary>
+/// Reaches all clusters of a journal from any one of them. An address in the map is only a hint, because whoever may write the journal can
+/// change it. So the login goes only to the addresses that the operator has given.
+/// </summary>
 internal sealed class JournalConnection : IDisposable
 {
+    public const string NoLoginAdvice =
+        "It requires a login, but only the journal's map names its endpoints. If you trust them, pass --cluster, or --trust-map.";
+
     private readonly EtcdClient _entry;
     private readonly List<EtcdClient> _others = [];
-    private readonly Dictionary<string, string[]> _given;
+    private readonly NamedClusters _given;
 
-    private JournalConnection(EtcdClient entry, string entryName, PersistenceKeys keys, Dictionary<string, string[]> given, bool isTolerant)
+    private JournalConnection(EtcdClient entry, string entryName, PersistenceKeys keys, NamedClusters given, bool takesAnyMap)
     {
         _entry = entry;
         _given = given;
         EntryName = entryName;
-        var named = given.ToDictionary(cluster => cluster.Key, cluster => Connect(cluster.Value).Store());
+        var named = given.Endpoints.ToDictionary(cluster => cluster.Key, cluster => Connect(cluster.Value).Store());
         named.TryAdd(entryName, entry.Store());
         var links = new ClusterLinks(named, cluster => Connect(cluster.Endpoints.Split(',')).Store());
-        Router = new(links, keys) { ToleratesEmptyFirst = isTolerant };
+        Router = new(links, keys) { TakesAnyMap = takesAnyMap };
     }
 
     /// <summary>The name of the cluster that the command's endpoints lead to.</summary>
@@ -31,60 +37,49 @@ internal sealed class JournalConnection : IDisposable
 
     /// <param name="entry">Any cluster of the journal. The caller disposes it.</param>
     /// <param name="keys">The journal.</param>
-    /// <param name="given">Endpoints that replace those in the map.</param>
-    /// <param name="isTolerant">See <see cref="JournalRouter.ToleratesEmptyFirst"/>.</param>
-    public static async Task<JournalConnection> OpenAsync(
-        EtcdClient entry, PersistenceKeys keys, Dictionary<string, string[]> given, bool isTolerant = false)
+    /// <param name="given">The other clusters that the operator has named.</param>
+    /// <param name="takesAnyMap">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
+    public static async Task<JournalConnection> OpenAsync(EtcdClient entry, PersistenceKeys keys, NamedClusters given, bool takesAnyMap)
     {
-        var (name, map) = await IdentifyAsync(entry.Store(), keys);
-        var connection = new JournalConnection(entry, name, keys, given, isTolerant);
+        var (name, map, isRestored) = await IdentifyAsync(entry.Store(), keys);
+        var connection = new JournalConnection(entry, name, keys, given, takesAnyMap);
+        if (isRestored && !takesAnyMap)
+        {
+            using (connection) throw ClusterErrors.Restored(connection.Router.Open(new(0, name, "")));
+        }
+
         if (map is not null) await connection.Router.AdoptAsync(map);
         return connection;
     }
 
-    /// <summary>Returns a client that ends with this connection.</summary>
-    public EtcdClient Connect(IReadOnlyList<string> endpoints)
+    /// <summary>Returns the client of a cluster. It ends with this connection.</summary>
+    public EtcdClient Connect(string name, IReadOnlyList<string> recorded)
     {
-        var client = _entry.ForOtherCluster(endpoints);
+        if (_given.Endpoints.TryGetValue(name, out var endpoints)) return Connect(endpoints);
+        return name == EntryName ? _entry : Connect(recorded);
+    }
+
+    private EtcdClient Connect(IReadOnlyList<string> endpoints)
+    {
+        var allowed = _entry.Endpoints.Select(endpoint => endpoint.Address).Concat(_given.Endpoints.Values.SelectMany(list => list));
+        List<string> trusted = [.. _given.TrustsMap || !_entry.HasLogin ? endpoints : endpoints.Intersect(allowed)];
+        var client = trusted.Count > 0 ? _entry.ForOtherCluster(trusted) : _entry.ForOtherCluster(endpoints, logsIn: false);
         lock (_others) _others.Add(client);
         return client;
     }
 
-    /// <summary>Throws if the given endpoints would replace a cluster that still serves the journal at the recorded ones.</summary>
-    public async Task RequireFormerStoppedAsync(string name)
-    {
-        var replacement = Router.Current?.Parts.FirstOrDefault(part => part.Name == name);
-        if (!_given.ContainsKey(name) || replacement is not { Cluster: { Endpoints.Length: > 0 } cluster }) return;
-        var recorded = new Dictionary<string, QuorumStore> { [name] = Connect(cluster.Endpoints.Split(',')).Store() };
-        var former = new JournalRouter(new(recorded), Router.Keys).Open(cluster);
-        var (answer, _) = await replacement.ReadShareAsync(replacement.Unqueued, CancellationToken.None);
-        try
-        {
-            var (found, _) = await former.ReadShareAsync(former.Unqueued, CancellationToken.None);
-            var isServing = former.FindShare(found) is { } share && share.Id == cluster.Id && share.RaftId == former.GetRaftId(found);
-            if (!isServing || former.GetRaftId(found) == replacement.GetRaftId(answer)) return;
-        }
-        catch (QuorumException)
-        {
-            // It has stopped, as far as this machine can tell.
-            return;
-        }
-
-        throw new QuorumException(
-            QuorumError.Refused, $"cluster '{name}' still serves the journal at {cluster.Endpoints}. Stop it before you replace it.");
-    }
-
     public void Dispose() => _others.ForEach(client => client.Dispose());
 
-    private static async Task<(string Name, JournalMap? Map)> IdentifyAsync(QuorumStore store, PersistenceKeys keys)
+    private static async Task<(string Name, JournalMap? Map, bool IsRestored)> IdentifyAsync(QuorumStore store, PersistenceKeys keys)
     {
         var both = StoreReader.Request(keys.All with { Start = keys.Share.Memory }, limit: 2);
         var (found, _) = await store.RangeAsync(both, CancellationToken.None);
-        if (found.Kvs is not [var stored, var next] || stored.Key != keys.Share) return (JournalMap.FirstName, null);
+        if (found.Kvs is not [var stored, var next] || stored.Key != keys.Share) return (JournalMap.FirstName, null, false);
         var map = JournalMap.Decode(next.Key.Span, next.Value.Span);
-        var number = map.Find(JournalShare.Decode(stored.Key.Span, stored.Value.Span).Id);
+        var share = JournalShare.Decode(stored.Key.Span, stored.Value.Span);
+        var number = map.Find(share.Id);
 
         // A cluster that is being added has no name yet. No cluster can have this one.
-        return (number < 0 ? "(new)" : map.Clusters[number].Name, map);
+        return (number < 0 ? "(new)" : map.Clusters[number].Name, map, share.RaftId != (long)found.Header.ClusterId);
     }
 }

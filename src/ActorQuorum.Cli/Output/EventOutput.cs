@@ -4,6 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
 using Google.Protobuf;
 
 namespace ActorQuorum.Cli.Output;
@@ -42,6 +43,46 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         output.WriteByte((byte)'\n');
     }
 
+    /// <summary>Writes a line of an export. Only the lines that are no events have a <c>kind</c>.</summary>
+    public void Write(ExportItem item)
+    {
+        if (item is ExportedEvent next)
+        {
+            Write(next.Found);
+            return;
+        }
+
+        output.Write(Render(json => json.WriteObject(() => WriteFields(json, item))));
+        output.WriteByte((byte)'\n');
+    }
+
+    private static void WriteFields(Utf8JsonWriter json, ExportItem item)
+    {
+        json.WriteString("kind", item switch { ExportedSnapshot => "snapshot", ExportedRecord => "record", _ => "loss" });
+        json.WriteString("persistence_id", item.PersistenceId);
+        switch (item)
+        {
+            case ExportedSnapshot(_, var sequenceNr, var snapshot):
+                json.WriteNumber("sequence_nr", sequenceNr);
+                json.WriteString("timestamp", snapshot.Timestamp.ToString("O", CultureInfo.InvariantCulture));
+                if (snapshot.Basis is { } basis) json.WriteNumber("last_event", basis.SequenceNr);
+                if (snapshot.Basis is { } mark) json.WriteNumber("last_writer", mark.Writer);
+                json.WriteNumber("serializer_id", snapshot.Payload.SerializerId);
+                json.WriteString("serializer_manifest", snapshot.Payload.Manifest);
+                json.WriteBase64String("payload_base64", snapshot.Payload.Bytes);
+                break;
+            case ExportedRecord record:
+                json.WriteNumber("deleted_to", record.Deleted.SequenceNr);
+                json.WriteNumber("last_writer", record.Deleted.Writer);
+                json.WriteBoolean("needs_snapshot", record.NeedsSnapshot);
+                json.WriteString("checksum", record.Checksum.ToString("x16", CultureInfo.InvariantCulture));
+                break;
+            case ExportedLoss loss:
+                json.WriteString("error", loss.Problem);
+                break;
+        }
+    }
+
     private static byte[] Render(Action<Utf8JsonWriter> write)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -72,7 +113,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         var (_, id, stored) = found;
 
         // JavaScript and jq would round the number.
-        if (hasOffsets) json.WriteString("offset", found.OffsetText);
+        if (hasOffsets && found.Offset != FoundEvent.NoOffset) json.WriteString("offset", found.OffsetText);
         json.WriteString("persistence_id", id);
         json.WriteNumber("sequence_nr", stored.SequenceNr);
         if (stored.Damage is { } damage)

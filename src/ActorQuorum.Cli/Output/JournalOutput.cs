@@ -81,6 +81,22 @@ internal static class JournalOutput
         Tables.Print(table);
     }
 
+    public static void PrintExport(string path, long events, long snapshots, OutputFormat format)
+    {
+        if (format != OutputFormat.Json)
+        {
+            Console.WriteLine($"Events exported to {path}: {events}");
+            if (snapshots > 0) Console.WriteLine($"Snapshots: {snapshots}");
+            return;
+        }
+
+        JsonOutput.Print(json => json.WriteObject(() =>
+        {
+            json.WriteNumber("events", events);
+            json.WriteNumber("snapshots", snapshots);
+        }));
+    }
+
     /// <summary>Prints the cluster that takes an id's writes, and the earlier ones.</summary>
     public static void PrintChain(string persistenceId, List<string> chain, OutputFormat format)
     {

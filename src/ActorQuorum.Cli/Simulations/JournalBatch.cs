@@ -1,5 +1,6 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.TestKit.JournalClusters;
+using ActorQuorum.TestKit.JournalOperators;
 
 namespace ActorQuorum.Cli.Simulations;
 
@@ -9,6 +10,7 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(15);
 
     private readonly List<JournalCounts> _counts = [];
+    private readonly List<OperatorCounts> _operated = [];
 
     /// <returns>The exit code.</returns>
     public int Report()
@@ -18,6 +20,10 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
             $"reached: {_counts.Sum(run => (long)run.Events)} events, {_counts.Sum(run => run.Moves)} moves, "
             + $"{_counts.Sum(run => run.Interruptions)} interrupted additions, {_counts.Sum(run => run.Erasures)} erasures, "
             + $"{_counts.Sum(run => run.Restores)} restores");
+        Console.WriteLine(
+            $"with a careless operator: {_operated.Sum(run => (long)run.Recoveries)} recoveries, {_operated.Sum(run => run.Erasures)} "
+            + $"erased ids, {_operated.Sum(run => run.Imports)} imports, {_operated.Sum(run => run.Restores)} restored clusters, "
+            + $"{_operated.Sum(run => run.Copies)} copies");
         if (Failed is not { } failed) return ExitCode.Ok;
         Console.WriteLine($"seed {failed.Seed} violated a guarantee of the journal: {failed.Reason}");
         Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs journal");
@@ -26,6 +32,9 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
 
     protected override void Run(ulong seed)
     {
+        var operated = new JournalOperatorRun(new() { Seed = seed, Duration = s_duration, Trace = trace });
+        operated.Execute();
+        lock (Gate) _operated.Add(operated.Counts);
         var run = new JournalClustersRun(new() { Seed = seed, Duration = s_duration, Trace = trace });
         run.Execute();
         lock (Gate) _counts.Add(run.Counts);

@@ -62,6 +62,8 @@ internal static class EtcdMethods
 
     public static Method<ByteString, ByteString> NoteDelete => field ??= CreateForJournal(nameof(NoteDelete));
 
+    public static Method<ByteString, ByteString> ChangeJournal => field ??= CreateForJournal(nameof(ChangeJournal));
+
     /// <summary>Creates a method whose request and response are passed as raw bytes.</summary>
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
         new(MethodType.Unary, Package + service, name, s_encoded, s_encoded);

@@ -19,7 +19,7 @@ internal static class ClusterErrors
 
     public static QuorumException Restored(JournalPart part) => Refuse(
         part, $"was restored, recovered or copied, and can lack events. "
-        + $"Make sure that the former cluster has stopped, and run {Accept(part)}");
+        + $"If it replaces the former cluster, stop that one, and run {Accept(part)}. For a copy, use `aq journal restore --copy`");
 
     public static QuorumException ForeignData(JournalPart part) => Refuse(
         part, $"has data with the key prefix '{part.Keys.Prefix}', but is no part of this journal. "

@@ -25,6 +25,12 @@ internal sealed class ClusterLinks(IReadOnlyDictionary<string, QuorumStore> name
         }
     }
 
+    public bool IsNamed(string cluster) => named.ContainsKey(cluster);
+
+    /// <summary>Returns the way to the endpoints in the map, whatever the setup says. Null if there is none.</summary>
+    public ClusterLinks? FindRecorded(JournalCluster cluster) =>
+        connect is null || cluster.Endpoints.Length == 0 ? null : new(new Dictionary<string, QuorumStore>(), connect);
+
     private QuorumStore Connect(JournalCluster cluster) => connect is not null && cluster.Endpoints.Length > 0
         ? connect(cluster)
         : throw new QuorumException(

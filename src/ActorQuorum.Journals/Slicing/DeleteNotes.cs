@@ -7,6 +7,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// <summary>
 /// An actor deletes old events and snapshots because it has newer ones. If those are in another cluster, a restore can lose them and leave
 /// the delete in force. So both clusters get a <see cref="DeleteNote"/> first, and a recovery can see that one of the two is lost.
+/// From feature level 10, the records of the id say that instead. Notes remain for earlier clusters, and for what earlier programs delete.
 /// </summary>
 internal static class DeleteNotes
 {
@@ -19,8 +20,8 @@ internal static class DeleteNotes
         await SendAsync(former, note with { Revision = revision }, cancellationToken).AnyContext();
     }
 
-    /// <summary>Throws if a cluster has lost the state that a delete in an earlier one has relied on.</summary>
-    public static async Task CheckAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    /// <summary>Returns an error if a cluster has lost the state that a delete in an earlier one has relied on.</summary>
+    public static async Task<QuorumException?> FindLossAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         foreach (var former in view.GetChain(id).Skip(1))
         {
@@ -32,8 +33,10 @@ internal static class DeleteNotes
             if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
             var later = view.Parts[(int)cluster];
             var (own, _) = await new StoreReader(later.Urgent).GetAsync(key, cancellationToken).AnyContext();
-            if ((own?.ModRevision ?? 0) < revision) throw ClusterErrors.LostReplacement(later, former);
+            if ((own?.ModRevision ?? 0) < revision) return ClusterErrors.LostReplacement(later, former);
         }
+
+        return null;
     }
 
     private static async Task<long> SendAsync(JournalPart part, DeleteNote note, CancellationToken cancellationToken)

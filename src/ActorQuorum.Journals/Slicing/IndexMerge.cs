@@ -16,6 +16,8 @@ internal sealed class IndexMerge(
     JournalView view, JournalPosition start, Func<JournalPart, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
     CancellationToken cancellationToken) : IAsyncDisposable
 {
+    private static readonly TimeSpan s_checkPatience = TimeSpan.FromSeconds(1);
+
     private readonly Feeds<IEnumerable<FoundEvent>> _feeds = new(cancellationToken, view.Outdated);
     private readonly List<int> _waiting = view.FindClusters(start.Slices);
     private readonly HashSet<int> _caughtUp = [];
@@ -23,11 +25,28 @@ internal sealed class IndexMerge(
 
     public JournalPosition Position { get; private set; } = start;
 
+    /// <summary>Whether the query has returned events. Nobody knows then which of them its reader has handled.</summary>
+    public bool HasReturned { get; set; }
+
+    /// <summary>Whether an empty list is returned whenever a cluster has no more events.</summary>
+    public bool ReportsCatchingUp { get; init; }
+
     /// <inheritdoc cref="Feeds{T}.IsOutdated"/>
     public bool IsOutdated => _feeds.IsOutdated;
 
     /// <summary>Whether an offset alone says where to resume. Programs from the time of one cluster rely on that.</summary>
     private bool IsPlain => view.Map is null && Position.Slices == SliceRange.All;
+
+    /// <summary>Checks the offsets before any cluster returns events. One that does not answer soon is checked when it is read.</summary>
+    public async Task RequireIssuedAsync(Func<JournalPart, long, Task> require)
+    {
+        var clusters = _waiting.FindAll(cluster => Position.GetOffset(cluster) > 0);
+        var checks = clusters.ConvertAll(cluster => require(view.Parts[cluster], Position.GetOffset(cluster)));
+        await Task.WhenAll(checks).WaitAsync(s_checkPatience, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        foreach (var (cluster, check) in clusters.Zip(checks))
+            if (check.Exception?.InnerException is UnknownOffsetException unknown)
+                throw Explain(unknown, cluster);
+    }
 
     /// <summary>Returns null at the end, or when the map has changed.</summary>
     public async Task<List<FoundEvent>?> NextAsync()
@@ -39,6 +58,7 @@ internal sealed class IndexMerge(
             List<FoundEvent> events = [.. page];
             if (events.Count > 0) return Advance(events);
             _caughtUp.Add(_feeds.Key);
+            if (ReportsCatchingUp) return events;
         }
     }
 
@@ -66,9 +86,10 @@ internal sealed class IndexMerge(
         for (var i = IsPlain ? events.Count - 1 : 0; i < events.Count; i++)
         {
             Position = Position.With(_feeds.Key, events[i].Offset);
-            if (!IsPlain) events[i] = events[i] with { Position = Position };
+            if (!IsPlain) events[i] = events[i] with { Position = Position, Cluster = _feeds.Key };
         }
 
+        HasReturned = true;
         return events;
     }
 
@@ -80,12 +101,19 @@ internal sealed class IndexMerge(
         }
         catch (UnknownOffsetException unknown) when (!IsPlain)
         {
-            var resume = unknown.ResumeOffset > 0 ? Position.With(_feeds.Key, unknown.ResumeOffset).ToString() : null;
-            var advice = resume is null
-                ? "It belongs to another journal, or to events that a restore has lost. Start again without an offset."
-                : $"The reader has seen events that a restore has lost. Rebuild its result without an offset, or continue from {resume}.";
-            var message = $"The cluster '{view.Parts[_feeds.Key].Name}' has not issued its part of the offset {Position}. {advice}";
-            throw new UnknownOffsetException(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume };
+            throw Explain(unknown, _feeds.Key);
         }
+    }
+
+    private UnknownOffsetException Explain(UnknownOffsetException unknown, int cluster)
+    {
+        var isKnown = unknown.ResumeOffset > 0 || (unknown.PrecedesAllEvents && view.Map is not null);
+        var resume = isKnown && !HasReturned ? Position.With(cluster, unknown.ResumeOffset).ToString() : null;
+        var advice = "It belongs to another journal, or to events that a restore has lost. Start again without an offset.";
+        if (HasReturned) advice = "A restore has lost events. Start again from the offset that you have stored.";
+        if (resume is not null)
+            advice = $"The reader has seen events that a restore has lost. Rebuild its result, or continue from {resume}.";
+        var message = $"The cluster '{view.Parts[cluster].Name}' has not issued its part of the offset {Position}. {advice}";
+        return new(message, unknown.Offset, resumeOffset: 0) { ResumeText = resume, Cluster = cluster };
     }
 }

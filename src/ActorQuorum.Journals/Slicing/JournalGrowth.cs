@@ -12,9 +12,12 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// <summary>The endpoints that a new map records for the first cluster.</summary>
     public string FirstEndpoints { get; init; } = "";
 
+    /// <summary>Whether this process has got the map from a cluster that served the journal.</summary>
+    public bool KnowsOriginal { get; init; }
+
     private JournalView View => router.Current!;
 
-    /// <summary>Returns the map in which the cluster has all its slices.</summary>
+    /// <summary>Returns the map in which the cluster has all its slices, and the records of their ids.</summary>
     /// <param name="name">The new cluster's name.</param>
     /// <param name="endpoints">Its endpoints for programs that do not name it. They can be empty.</param>
     /// <param name="relieves">The cluster that hands over all its slices, or null for an even share of all.</param>
@@ -29,7 +32,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         {
             var map = (await router.RequireAllAsync(cancellationToken).AnyContext()).Map;
             if (map?.NextMove is not null) await FinishMovesAsync(cancellationToken).AnyContext();
-            else if (map?.Find(name) >= 0) return await SpreadAsync(cancellationToken).AnyContext();
+            else if (map?.Find(name) >= 0) return await SettleAsync(cancellationToken).AnyContext();
             else await PlanAsync(map, new(0, name, endpoints), relieves, cancellationToken).AnyContext();
         }
 
@@ -50,6 +53,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         var map = view.Map
             ?? throw Refuse($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
         var number = FindCluster(map, name);
+        await CopyCheck.RequireNoCopyAsync(router, view, endpoints is not null || KnowsOriginal, cancellationToken).AnyContext();
         await view.Parts[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
         if (await router.LearnAsync(view.Parts[number], cancellationToken).AnyContext() is null)
             throw ClusterErrors.ForeignData(view.Parts[number]);
@@ -128,6 +132,13 @@ internal sealed class JournalGrowth(JournalRouter router)
     {
         await part.ChangeAsync(step, map, cancellationToken).AnyContext();
         _ = await router.LearnAsync(part, cancellationToken).AnyContext() ?? throw ClusterErrors.NoShare(part);
+    }
+
+    private async Task<JournalMap> SettleAsync(CancellationToken cancellationToken)
+    {
+        var map = await SpreadAsync(cancellationToken).AnyContext();
+        await new RecordMover(router).SettleAsync(cancellationToken).AnyContext();
+        return map;
     }
 
     private async Task<JournalMap> SpreadAsync(CancellationToken cancellationToken)

@@ -9,16 +9,20 @@ namespace ActorQuorum.Journals.Slicing;
 internal sealed class JournalPart
 {
     private readonly ClusterLinks _links;
+    private readonly Func<JournalPart, Task> _onMisrouted;
 
     /// <param name="links">The connections.</param>
     /// <param name="keys">The journal.</param>
     /// <param name="cluster">The cluster.</param>
     /// <param name="isMapped">False for the only cluster of a journal without a map.</param>
     /// <param name="onMisrouted">Finds out why the cluster has refused a request for its map.</param>
+    /// <param name="onUnanswered">Called when the cluster does not answer.</param>
     public JournalPart(
-        ClusterLinks links, PersistenceKeys keys, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted)
+        ClusterLinks links, PersistenceKeys keys, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted,
+        Action onUnanswered)
     {
         _links = links;
+        _onMisrouted = onMisrouted;
         Keys = keys;
         Cluster = cluster;
         IsMapped = isMapped;
@@ -29,6 +33,7 @@ internal sealed class JournalPart
         QuorumStore Open(bool? isUrgent) => new(new PartGateway(cluster.Name, isMapped, () => Connect(isUrgent), () => onMisrouted(this))
         {
             Outage = isMapped && isUrgent == true ? new(() => ReadShareAsync(Unqueued!, CancellationToken.None)) : null,
+            Unanswered = onUnanswered,
         });
     }
 
@@ -47,6 +52,11 @@ internal sealed class JournalPart
 
     /// <summary>For health checks and changes of the map, which must not wait behind a burst.</summary>
     public QuorumStore Unqueued { get; }
+
+    /// <summary>The share that has last passed the router's check, or null.</summary>
+    public JournalShare? Share { get; set; }
+
+    public QuorumStore GetStore(bool isUrgent) => isUrgent ? Urgent : Other;
 
     public async Task<(RangeResponse Found, long Revision)> ReadShareAsync(QuorumStore store, CancellationToken cancellationToken) =>
         await store.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
@@ -73,6 +83,18 @@ internal sealed class JournalPart
         var request = new MapChange(Keys, step, Cluster.Id, map).Encode();
         if (await Unqueued.TrySendAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext() is null)
             throw CommandSender.LacksClusters($"cluster '{Name}'");
+    }
+
+    /// <summary>Sends one step. Returns null if the cluster is below the feature level of records.</summary>
+    /// <exception cref="StaleRouteException">The cluster has a newer map.</exception>
+    public async Task<ChangeResult?> TryChangeAsync(IJournalStep step, CancellationToken cancellationToken)
+    {
+        var request = new JournalChange(Keys, IsMapped ? Cluster.Id : 0, step).Encode();
+        if (await Other.TrySendAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext() is not { } answer)
+            return null;
+        if ((ChangeResult)answer.Span[0] != ChangeResult.OtherCluster) return (ChangeResult)answer.Span[0];
+        await _onMisrouted(this).AnyContext();
+        throw new StaleRouteException();
     }
 
     private IStoreGateway Connect(bool? isUrgent)

@@ -13,10 +13,13 @@ internal sealed class JournalRouter
     /// <summary>Each further attempt needs a newer map, and adding a cluster makes at most one version for each of the others.</summary>
     public const int MaxAttempts = 4 * JournalMap.MaxClusters;
 
+    private static readonly TimeSpan s_lookAroundDelay = TimeSpan.FromSeconds(1);
+
     private readonly Lock _gate = new();
     private readonly ClusterLinks _links;
     private volatile JournalView? _view;
     private Task? _searching;
+    private bool _isLookingAround;
 
     public JournalRouter(ClusterLinks links, PersistenceKeys keys)
     {
@@ -32,8 +35,13 @@ internal sealed class JournalRouter
 
     public MapWatch Watch { get; }
 
-    /// <summary>Whether the other clusters' map counts if the first has none. It could be that of another journal.</summary>
-    public bool ToleratesEmptyFirst { get; init; }
+    /// <summary>
+    /// Whether any map counts: that of a restored cluster, and the other clusters' if the first has none. It could lead to the clusters of
+    /// another journal, or from a copy to its original. So only the tools that show and accept clusters set this.
+    /// </summary>
+    public bool TakesAnyMap { get; init; }
+
+    public ClusterLinks Links => _links;
 
     /// <summary>Null until the map was searched.</summary>
     public JournalView? Current => _view;
@@ -89,10 +97,19 @@ internal sealed class JournalRouter
     /// <summary>Does the same for an answer that includes the share.</summary>
     public async Task<JournalShare?> VerifyAsync(JournalPart part, RangeResponse found, CancellationToken cancellationToken)
     {
-        var share = await LearnAsync(part, part.FindShare(found), cancellationToken).AnyContext();
-        if (!part.IsMapped) return share;
-        if (share is null) throw ClusterErrors.NoShare(part);
-        return share.RaftId == part.GetRaftId(found) ? share : throw ClusterErrors.Restored(part);
+        try
+        {
+            var share = part.FindShare(found);
+            var isRestored = share is not null && share.RaftId != part.GetRaftId(found);
+            await LearnAsync(part, share, takesMap: !isRestored || TakesAnyMap, cancellationToken).AnyContext();
+            if (isRestored && (part.IsMapped || !TakesAnyMap)) throw ClusterErrors.Restored(part);
+            return part.IsMapped ? part.Share = share ?? throw ClusterErrors.NoShare(part) : share;
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused)
+        {
+            LookAround();
+            throw;
+        }
     }
 
     /// <summary>Takes a cluster's map if that is newer than the view, and otherwise gives it the view's map.</summary>
@@ -106,7 +123,7 @@ internal sealed class JournalRouter
     public async Task<JournalShare?> LearnAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return await LearnAsync(part, part.FindShare(found), cancellationToken).AnyContext();
+        return await LearnAsync(part, part.FindShare(found), takesMap: true, cancellationToken).AnyContext();
     }
 
     /// <summary>Asks all clusters at once, until none has a newer map. Returns the error of each, by its number.</summary>
@@ -142,7 +159,7 @@ internal sealed class JournalRouter
     }
 
     /// <summary>Returns the way to a cluster that need not be in the map.</summary>
-    public JournalPart Open(JournalCluster cluster) => new(_links, Keys, cluster, isMapped: true, OnMisroutedAsync);
+    public JournalPart Open(JournalCluster cluster) => new(_links, Keys, cluster, isMapped: true, OnMisroutedAsync, LookAround);
 
     /// <summary>Takes a map if it is newer.</summary>
     public Task AdoptAsync(JournalMap map)
@@ -160,14 +177,28 @@ internal sealed class JournalRouter
 
     private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
 
-    private JournalView CreateUnmapped() => new(null, [new(_links, Keys, new(0, JournalMap.FirstName, ""), false, OnMisroutedAsync)]);
+    private JournalView CreateUnmapped() =>
+        new(null, [new(_links, Keys, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, LookAround)]);
 
-    private async Task<JournalShare?> LearnAsync(JournalPart part, JournalShare? share, CancellationToken cancellationToken)
+    /// <summary>Asks all clusters for a newer map, one survey at a time. A cluster that fails may have moved to other endpoints.</summary>
+    private void LookAround()
+    {
+        if (_view is not { Map: not null } view || Interlocked.Exchange(ref _isLookingAround, true)) return;
+        _ = Scheduler.Run(async () =>
+        {
+            await Task.Delay(s_lookAroundDelay, Scheduler.Time).AnyContext();
+            Task asking = Task.WhenAll(view.Parts.Select(part => VerifyAsync(part, CancellationToken.None)));
+            await asking.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            Volatile.Write(ref _isLookingAround, false);
+        });
+    }
+
+    private async Task<JournalShare?> LearnAsync(JournalPart part, JournalShare? share, bool takesMap, CancellationToken cancellationToken)
     {
         if (share is null) return null;
         var known = _view!.Map;
         if (known is not null && share.JournalId != known.JournalId) throw ClusterErrors.OtherJournal(part);
-        if (share.Version > (known?.Version ?? 0))
+        if (takesMap && share.Version > (known?.Version ?? 0))
         {
             var map = await part.ReadMapAsync(cancellationToken).AnyContext();
             await AdoptAsync(map?.JournalId == share.JournalId ? map : throw ClusterErrors.NoShare(part)).AnyContext();
@@ -192,7 +223,7 @@ internal sealed class JournalRouter
     private async Task SearchAsync()
     {
         List<JournalPart> named = [.. _links.Names.Select(name => Open(new(0, name, "")))];
-        if (await MapSearch.FindAsync(named, ToleratesEmptyFirst).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
+        if (await MapSearch.FindAsync(named, TakesAnyMap).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
         else _view = CreateUnmapped();
     }
 }

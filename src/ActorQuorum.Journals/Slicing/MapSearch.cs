@@ -14,10 +14,10 @@ internal static class MapSearch
 
     /// <summary>Returns null for a journal on one cluster.</summary>
     /// <param name="parts">The named clusters.</param>
-    /// <param name="toleratesEmptyFirst">Whether the others' map counts if the first cluster has none.</param>
-    public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool toleratesEmptyFirst)
+    /// <param name="takesAnyMap">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
+    public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool takesAnyMap)
     {
-        var reads = parts.ConvertAll(ReadAsync);
+        var reads = parts.ConvertAll(part => ReadAsync(part, takesAnyMap));
         var waiting = reads.ToList();
         while (waiting.Count > 0 && !reads.Exists(HasMap)) waiting.Remove(await Task.WhenAny(waiting).AnyContext());
         await ((Task)Task.WhenAll(waiting)).WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -33,7 +33,7 @@ internal static class MapSearch
         if (answers.Find(answer => answer is { Part.Name: JournalMap.FirstName, Failure: null }) is { } first)
         {
             var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
-            map = own ?? (toleratesEmptyFirst ? map : throw ClusterErrors.NoShare(first.Part));
+            map = own ?? (takesAnyMap ? map : throw ClusterErrors.NoShare(first.Part));
         }
 
         return answers.Find(answer => answer.Map is { } other && other.JournalId != map.JournalId) is { } foreign
@@ -44,12 +44,16 @@ internal static class MapSearch
     }
 
     /// <summary>It looks for data first, because a cluster that is being added gets its map before any data.</summary>
-    private static async Task<Answer> ReadAsync(JournalPart part)
+    private static async Task<Answer> ReadAsync(JournalPart part, bool takesAnyMap)
     {
         try
         {
             var hasData = part.Name != JournalMap.FirstName && await part.HasDataAsync(CancellationToken.None).AnyContext();
-            return new(part, await part.ReadMapAsync(CancellationToken.None).AnyContext(), hasData, Failure: null);
+            var map = await part.ReadMapAsync(CancellationToken.None).AnyContext();
+            if (map is null || takesAnyMap) return new(part, map, hasData, Failure: null);
+            var (found, _) = await part.ReadShareAsync(part.Unqueued, CancellationToken.None).AnyContext();
+            if (part.FindShare(found)?.RaftId != part.GetRaftId(found)) throw ClusterErrors.Restored(part);
+            return new(part, map, hasData, Failure: null);
         }
         catch (QuorumException e)
         {

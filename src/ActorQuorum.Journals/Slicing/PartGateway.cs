@@ -17,10 +17,13 @@ namespace ActorQuorum.Journals.Slicing;
 /// <param name="onMisrouted">Learns the cluster's map, or throws if the cluster is the wrong one.</param>
 internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway> connect, Func<Task> onMisrouted) : IStoreGateway
 {
-    /// <summary>It can be appended to a request, because in protobuf the last value of a field wins.</summary>
+    /// <summary>It goes before the fields of a request. In protobuf the last value wins, so a request can name a token instead.</summary>
     private static readonly byte[] s_mark = new RangeRequest { Revision = ShareGuard.MappedRevision }.ToByteArray();
 
     public OutageGate? Outage { get; init; }
+
+    /// <summary>Called when the cluster does not answer.</summary>
+    public Action? Unanswered { get; init; }
 
     public ulong ClusterId => Inner.ClusterId;
 
@@ -30,10 +33,14 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
         SendAsync(command, consistency: null, cancellationToken);
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        SendAsync(isMapped ? (byte[])[.. query.Span, .. s_mark] : query, consistency, cancellationToken);
+        SendAsync(isMapped ? AddMark(query) : query, consistency, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
         Inner.WatchAsync(keys, fromRevision, cancellationToken);
+
+    private static ReadOnlyMemory<byte> AddMark(ReadOnlyMemory<byte> query) => Command.TryDecode(query, out _, out var request)
+        ? (byte[])[.. query.Span[..^request.Length], .. s_mark, .. request.Span]
+        : query;
 
     private async Task<CommandResult> SendAsync(ReadOnlyMemory<byte> request, Consistency? consistency, CancellationToken cancellationToken)
     {
@@ -44,12 +51,13 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
             var sending = consistency is { } wanted
                 ? Inner.QueryAsync(request, wanted, cancellationToken)
                 : Inner.ProposeAsync(request, cancellationToken);
-            result = await sending.AnyContext();
+            result = await (consistency is not null && Outage is { } gate ? gate.WaitAsync(sending) : sending).AnyContext();
         }
         catch (QuorumException e) when (isMapped)
         {
             var named = new QuorumException(e.Error, AddName(e.Message), e) { Cause = e.Cause };
             Outage?.OnFailed(named);
+            if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) Unanswered?.Invoke();
             throw named;
         }
 

@@ -16,6 +16,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="ChainReader.ToleratesHoles"/>
     public bool ToleratesHoles { get; init; }
 
+    /// <inheritdoc cref="IndexMerge.ReportsCatchingUp"/>
+    public bool ReportsCatchingUp { get; init; }
+
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -45,14 +48,19 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         position = position.For(Slices);
         await RepeatAsync(() => RequireKnownAsync(position, cancellationToken), cancellationToken).AnyContext();
         await using var watching = IsLive ? Router.Watch.Use() : null;
-        while (true)
+        for (var hasReturned = false; ;)
         {
             var view = Router.Current!;
             await using var merge = new IndexMerge(
-                view, position, (part, offset, token) => Open(view, part).ByTagAsync(tag, offset, token), cancellationToken);
+                view, position, (part, offset, token) => Open(view, part).ByTagAsync(tag, offset, token), cancellationToken)
+            {
+                HasReturned = hasReturned, ReportsCatchingUp = ReportsCatchingUp,
+            };
+            if (!hasReturned && view.Parts.Length > 1) await RequireIssuedAsync(view, merge, cancellationToken).AnyContext();
             while (await merge.NextAsync().AnyContext() is { } page) yield return page;
             if (!merge.IsOutdated) yield break;
             position = merge.Position;
+            hasReturned = merge.HasReturned;
         }
     }
 
@@ -94,6 +102,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         yield return [];
     }
 
+    private Task RequireIssuedAsync(JournalView view, IndexMerge merge, CancellationToken cancellationToken) => merge.RequireIssuedAsync(
+        (part, offset) => (this with { IsLive = false }).Open(view, part).RequireIssuedAsync(offset, cancellationToken));
+
     private void OpenNewClusters(JournalView view, Feeds<IEnumerable<string>> feeds, Dictionary<int, JournalPart> opened)
     {
         if (IsLive) feeds.Add(MapChanges, token => WaitForNewerAsync(view, token));
@@ -130,10 +141,11 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         if (view.Map is not null)
         {
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
-            var highest = await reader.ReadHighestAsync(persistenceId, cancellationToken).AnyContext();
-            await foreach (var page in reader.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
+            var place = await reader.FindAsync(id, cancellationToken).AnyContext();
+            var highest = place.Record.Head;
+            await foreach (var page in reader.ReadAsync(place, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
-            if (!IsLive || highest >= to) yield break;
+            if (!place.Record.IsErasing && (!IsLive || highest >= to)) yield break;
             from = Math.Max(from, highest + 1);
             owner.KnownHighest = highest;
         }

@@ -8,7 +8,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// Sends each record to the cluster that has its slice. A cluster that redirects a record has stored nothing of it, so it can be sent
 /// again. The writer then passes the newer map on itself. So a move takes effect even if the process that began it has stopped.
 /// </summary>
-internal sealed class SlicedWriter(JournalRouter router, ChainReader reader, Sharing sharing = Sharing.Auto)
+internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Sharing.Auto)
 {
     private readonly ConcurrentDictionary<JournalPart, Lane> _lanes = [];
 
@@ -21,7 +21,7 @@ internal sealed class SlicedWriter(JournalRouter router, ChainReader reader, Sha
         {
             var view = await router.GetViewAsync(write.CancellationToken).AnyContext();
             var owner = view.GetOwner(write.Id);
-            attempt.Continues = owner == continued || Continues(write, owner);
+            attempt.Continues = owner == continued;
             try
             {
                 await GetLane(owner).Batcher.WriteAsync(attempt).AnyContext();
@@ -64,9 +64,6 @@ internal sealed class SlicedWriter(JournalRouter router, ChainReader reader, Sha
         }
     }
 
-    private bool Continues(RecordWrite write, JournalPart owner) =>
-        owner.IsMapped && reader.TakeEarlierHead(write.PersistenceId, owner) == write.KnownHighest;
-
     private Lane GetLane(JournalPart part) => _lanes.GetOrAdd(part, static (part, sharing) => new(part, sharing), sharing);
 
     /// <summary>Leaves the redirected writes incomplete. The later records of an id share the fate of its first one.</summary>
@@ -74,7 +71,7 @@ internal sealed class SlicedWriter(JournalRouter router, ChainReader reader, Sha
     {
         var attempts = writes.ConvertAll(write => write.Again());
         foreach (var attempt in attempts.DistinctBy(attempt => attempt.PersistenceId))
-            attempt.Continues = continued.GetValueOrDefault(attempt.PersistenceId) == owner || Continues(attempt, owner);
+            attempt.Continues = continued.GetValueOrDefault(attempt.PersistenceId) == owner;
         await GetLane(owner).Committer.CommitAsync(attempts).AnyContext();
         foreach (var pairs in writes.Zip(attempts).GroupBy(pair => pair.First.PersistenceId))
         {
@@ -100,9 +97,11 @@ internal sealed class SlicedWriter(JournalRouter router, ChainReader reader, Sha
         if (redirect.Result != AppendResult.EarlierHead) return false;
         try
         {
-            var head = await reader.ReadEarlierHeadAsync(view, write.Id, write.CancellationToken).AnyContext();
-            if (head != write.KnownHighest) write.Refuse(head);
-            return head == write.KnownHighest;
+            var earlier = (await IdPlace.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext()).Record;
+            var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
+                && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
+            if (!isKnown) write.Refuse(earlier);
+            return isKnown;
         }
         catch (StaleRouteException)
         {

@@ -42,6 +42,9 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
     public override Task<JournalResponse> NoteDelete(JournalRequest request, ServerCallContext context) =>
         WriteAsync(CommandKind.NoteDelete, request, context);
 
+    public override Task<JournalResponse> ChangeJournal(JournalRequest request, ServerCallContext context) =>
+        WriteAsync(CommandKind.ChangeJournal, request, context);
+
     private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
     {
         if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Refusal.MalformedMessage.ToException();

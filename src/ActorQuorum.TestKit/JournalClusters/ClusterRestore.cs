@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Appends;
@@ -57,14 +58,14 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
             var reader = new ChainReader(tool, isUrgent: true);
             await RequireNamedErrorAsync(reader.ReadHighestAsync(id, default), $"a recovery of '{id}'");
             for (var highest = 0; highest <= ledger.GetHighest(id); highest++)
-                await RequireNamedErrorAsync(new SlicedWriter(tool, reader).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
+                await RequireNamedErrorAsync(new SlicedWriter(tool).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
         }
 
         var map = await new JournalGrowth(tool).AcceptAsync(Name, endpoints: null, default);
         var share = await tool.VerifyAsync(tool.Current!.Parts[map.Find(Name)], default);
         Require(share!.Version == view.Version, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
         var router = program.CreateRouter(namesAll: true);
-        foreach (var id in ledger.Ids) await RecoverAsync(new(router, isUrgent: true), id);
+        foreach (var id in ledger.Ids) await RecoverAsync(router, id);
         IsDone = true;
     }
 
@@ -77,13 +78,14 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
     }
 
     /// <summary>Events may be missing only if their delete belongs to the history that is left.</summary>
-    private async Task RecoverAsync(ChainReader reader, string id)
+    private async Task RecoverAsync(JournalRouter router, string id)
     {
-        var highest = await reader.ReadHighestAsync(id, default);
         List<long> numbers = [0];
         try
         {
-            await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
+            var recovery = await IdRecovery.BeginAsync(router, new(id) { HasSoughtSnapshot = true }, default);
+            var highest = recovery.Head;
+            await foreach (var page in recovery.ReplayAsync(1, highest, default))
                 numbers.AddRange(page.Select(next => next.SequenceNr));
             foreach (var (previous, next) in numbers.Zip([.. numbers.Skip(1), highest + 1]))
             {
@@ -93,7 +95,9 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {
-            Require(e.Message.Contains($"'{Name}'", StringComparison.Ordinal), "RestoresAreNamed", $"{Name} is restored: {e.Message}");
+            var isExplained = e.Message.Contains($"'{Name}'", StringComparison.Ordinal)
+                || e.Message.Contains("A restore may have lost it", StringComparison.Ordinal);
+            Require(isExplained, "RestoresAreNamed", $"{Name} is restored: {e.Message}");
         }
     }
 }

@@ -97,11 +97,11 @@ internal sealed class ClusterSet
         public QuorumStore Open(string name) => new(new Endpoint(() => Connect(Array.IndexOf(clusters.Names, name))));
 
         /// <param name="namesAll">Whether the setup names all clusters. Otherwise the program finds them in the map.</param>
-        /// <param name="isTolerant">See <see cref="JournalRouter.ToleratesEmptyFirst"/>.</param>
+        /// <param name="isTolerant">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
         public JournalRouter CreateRouter(bool namesAll, bool isTolerant = false)
         {
             var named = clusters.Names.Take(namesAll ? clusters.Names.Length : 1).ToDictionary(name => name, Open);
-            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { ToleratesEmptyFirst = isTolerant };
+            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { TakesAnyMap = isTolerant };
         }
 
         private IStoreGateway Connect(int wanted)

@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using static ActorQuorum.TestKit.JournalClusters.ClusterSet;
@@ -27,8 +28,7 @@ internal sealed class Erasures(ClusterSet clusters, EventLedger ledger)
         _number++;
         var id = $"{clusters.Random.Below(9999)}-erased-{_number}!";
         var secret = $"secret-{_number}!";
-        var reader = new ChainReader(router, isUrgent: true);
-        var writer = new SlicedWriter(router, reader, Sharing.On);
+        var writer = new SlicedWriter(router, Sharing.On);
         var highest = 0L;
         for (var round = 0; round < 3; round++)
         {

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using static ActorQuorum.TestKit.JournalClusters.ClusterSet;
@@ -27,15 +28,14 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     private Func<Task> Begin(JournalProgram program, bool canSwap)
     {
         var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
-        var reader = new ChainReader(router, isUrgent: true);
-        var writer = new SlicedWriter(router, reader, (Sharing)clusters.Random.Below(3));
+        var writer = new SlicedWriter(router, (Sharing)clusters.Random.Below(3));
         Dictionary<string, long> heads = [];
         return async () =>
         {
             if (IsStopping) return;
             program.Swap = canSwap && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
             var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
-            await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(reader, writer, heads, id))));
+            await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, heads, id))));
         };
     }
 
@@ -53,12 +53,14 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         }
     }
 
-    private async Task WriteAsync(ChainReader reader, SlicedWriter writer, Dictionary<string, long> heads, string id)
+    private async Task WriteAsync(JournalRouter router, SlicedWriter writer, Dictionary<string, long> heads, string id)
     {
         if (!heads.Remove(id, out var highest) || clusters.Random.Below(8) == 0)
         {
+            IdRecovery? recovery = null;
             highest = await ledger.RecoverAsync(
-                id, () => reader.ReadHighestAsync(id, default), (name, to) => reader.ReadAsync(name, 1, to, default));
+                id, async () => (recovery = await IdRecovery.BeginAsync(router, new(id), default)).Head,
+                (_, to) => recovery!.ReplayAsync(1, to, default));
 
             // The actor may persist much later.
             if (clusters.Random.Below(2) == 0 && heads.TryAdd(id, highest)) return;
@@ -72,8 +74,8 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || clusters.Random.Below(6) > 0) return;
         var to = heads[id] - clusters.Random.Below(6);
         ledger.BeginDelete(id, to, heads[id]);
-        await reader.DeleteAsync(id, to, mayExceed: null, default);
-        await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, to, default))
+        await new IdDeleter(router, id, actor: null).DeleteAsync(to, mayExceed: null, default);
+        await foreach (var page in new ChainReader(router, isUrgent: true).ReadAsync(KeyName.Of(id), 1, to, default))
             Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");
     }
 

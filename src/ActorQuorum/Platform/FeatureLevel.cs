@@ -50,8 +50,11 @@ internal static class FeatureLevel
     /// <summary>The first level at which a journal can have several clusters, and an id can be erased from the files.</summary>
     public const int JournalClusters = 9;
 
+    /// <summary>The first level at which a journal keeps a record for each id, and an append names its writer.</summary>
+    public const int IdRecords = 10;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 9;
+    public const int Current = 10;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Operations;
@@ -78,7 +79,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
             or CommandKind.DeleteRange or CommandKind.Compact or CommandKind.LeaseRevoke or CommandKind.LeasesExpired
             or CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.GiveUpValues
             or CommandKind.CompactJournals or CommandKind.CompactPast or CommandKind.DeleteEvents or CommandKind.TrimEvents
-            or CommandKind.PurgeJournal or CommandKind.NoteDelete) return null;
+            or CommandKind.PurgeJournal or CommandKind.NoteDelete or CommandKind.ChangeJournal) return null;
         if (Activated.Any(alarm => alarm.Type == AlarmType.Corrupt) || Raised.Contains(s_unattributedCorruption)) return s_corrupt;
         return HasNoSpace && RequestCost.NeedsSpace(kind, request) ? s_noSpace : null;
     }

@@ -42,6 +42,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.MapJournal] = FeatureLevel.JournalClusters,
         [CommandKind.PurgeJournal] = FeatureLevel.JournalClusters,
         [CommandKind.NoteDelete] = FeatureLevel.JournalClusters,
+        [CommandKind.ChangeJournal] = FeatureLevel.IdRecords,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>
@@ -59,8 +60,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WideMark) => FeatureLevel.WideTxns,
-        CommandKind.Append when SupportedLevel >= FeatureLevel.StrictAppends && AppendBatch.HasStrictFlag(request) =>
-            FeatureLevel.StrictAppends,
+        CommandKind.Append when AppendBatch.GetLevel(request) is var level && level <= SupportedLevel => level,
         _ => null,
     };
 

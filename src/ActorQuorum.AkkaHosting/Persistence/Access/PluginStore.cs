@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Client;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using Akka.Actor;
@@ -33,9 +34,20 @@ internal sealed class PluginStore
     {
         lock (_routers)
         {
-            if (!_routers.TryGetValue(keyPrefix, out var router)) router = _routers[keyPrefix] = new(Links, new(keyPrefix));
+            if (_routers.TryGetValue(keyPrefix, out var router)) return router;
+            router = _routers[keyPrefix] = new(Links, new(keyPrefix));
+            Scheduler.Detach(KeepSettledAsync, router);
             return router;
         }
+    }
+
+    private async Task KeepSettledAsync(JournalRouter router)
+    {
+        using var stop = new CancellationTokenSource();
+        var settling = new RecordMover(router).KeepSettledAsync(stop.Token);
+        await _system.WhenTerminated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stop.CancelAsync().ConfigureAwait(false);
+        await settling.ConfigureAwait(false);
     }
 
     private QuorumStore Connect(JournalCluster cluster)

@@ -50,7 +50,7 @@ internal sealed class CopySide
         {
             var own = new PluginSettings(config, PluginSettings.JournalSection);
             var router = PluginStore.Of(system).GetRouter(own.KeyPrefix);
-            _quorum = (new(router, new(router, isUrgent: false), own.Sharing), own.GetSize("max-write-size"), own.KeyPrefix.Length);
+            _quorum = (new(router, own.Sharing), own.GetSize("max-write-size"), own.KeyPrefix.Length);
         }
 
         if (plugins.SnapshotStore is not { } store) return;

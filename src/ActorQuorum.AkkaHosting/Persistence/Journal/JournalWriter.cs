@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using Akka.Actor;
 using Akka.Persistence;
@@ -8,7 +9,8 @@ using Akka.Persistence;
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
 /// <summary>Turns an actor's atomic writes into records. An atomic write is never split, and small ones share a record.</summary>
-internal sealed class JournalWriter(ExtendedActorSystem system, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
+internal sealed class JournalWriter(
+    ExtendedActorSystem system, JournalRouter router, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
 {
     private readonly int _maxSharedBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
     private readonly IdQueue _queue = new();
@@ -20,10 +22,11 @@ internal sealed class JournalWriter(ExtendedActorSystem system, SlicedWriter wri
 
     /// <summary>Returns the reason for each rejected write, or null if there is none.</summary>
     /// <param name="messages">The writes of one persistence id.</param>
+    /// <param name="requester">The actor that has sent them.</param>
     /// <param name="isImport">Whether they can begin an id at any sequence number, because no persistent actor has sent them.</param>
     /// <param name="cancellationToken">Once it is cancelled, the writes are no longer sent.</param>
     public Task<IImmutableList<Exception?>?> WriteAsync(
-        IEnumerable<AtomicWrite> messages, bool isImport, CancellationToken cancellationToken)
+        IEnumerable<AtomicWrite> messages, IActorRef? requester, bool isImport, CancellationToken cancellationToken)
     {
         AtomicWrite[] writes = [.. messages];
         if (writes.Length == 0) return Task.FromResult<IImmutableList<Exception?>?>(null);
@@ -50,13 +53,15 @@ internal sealed class JournalWriter(ExtendedActorSystem system, SlicedWriter wri
         }
 
         if (rejections?[^1] is not null) Gaps.Add(id, writerGuid, writes[^1].HighestSequenceNr + 1, highest);
-        return _queue.RunAsync(id, () => StoreAsync(records, rejections, isImport));
+        var actor = Incarnations.Find(requester, id) is { } known && known.Journal == router ? known : null;
+        return _queue.RunAsync(id, () => StoreAsync(records, rejections, actor, isImport));
     }
 
     private bool Fits(RecordWrite record, SerializedWrite write) =>
         record.SizeBytes + write.SizeBytes <= _maxSharedBytes && record.TagCount + (write.Tags?.Count ?? 0) <= Txn.MaxFlatOperations / 2;
 
-    private async Task<IImmutableList<Exception?>?> StoreAsync(List<RecordWrite> records, Exception?[]? rejections, bool isImport)
+    private async Task<IImmutableList<Exception?>?> StoreAsync(
+        List<RecordWrite> records, Exception?[]? rejections, Incarnation? actor, bool isImport)
     {
         try
         {
@@ -64,7 +69,7 @@ internal sealed class JournalWriter(ExtendedActorSystem system, SlicedWriter wri
             {
                 try
                 {
-                    await writer.WriteAsync(record).ConfigureAwait(false);
+                    await (actor?.WriteAsync(writer, record) ?? writer.WriteAsync(record)).ConfigureAwait(false);
                 }
                 catch (QuorumException) when (isImport && record == records[0] && record.ConflictingHead == 0)
                 {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
@@ -13,6 +14,9 @@ namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 /// <summary>The journal plugin. HOCON names this class.</summary>
 internal sealed class QuorumJournal : AsyncWriteJournal
 {
+    /// <summary>Akka calls two methods for a recovery, and the second after an await. This value flows into both.</summary>
+    private static readonly AsyncLocal<Replay?> s_replay = new();
+
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
 
     /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
@@ -22,6 +26,9 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     /// <summary>Whether the current message comes from a program that writes without a persistent actor, such as a migration.</summary>
     private bool _isImport;
+
+    /// <summary>The actor that the current write or delete comes from.</summary>
+    private IActorRef? _requester;
 
     /// <summary>Null until the journal has several clusters.</summary>
     private DirectReplies? _replies;
@@ -39,7 +46,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         {
             // A restarted actor must see the writes that its predecessor left in progress.
             await _parts.Value.Writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            var highest = await _parts.Value.Reader.ReadHighestAsync(persistenceId, cancellationToken).ConfigureAwait(false);
+            var highest = (await BeginRecoveryAsync(persistenceId, cancellationToken).ConfigureAwait(false)).Head;
 
             // In a recovery, Akka passes the number of the snapshot.
             if (fromSequenceNr > highest) _parts.Value.Writer.Gaps.Add(persistenceId, writerGuid: null, fromSequenceNr + 1, highest);
@@ -58,8 +65,9 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         if (max <= 0) return;
         try
         {
-            var id = KeyName.Of(persistenceId);
-            var pages = _parts.Value.Reader.ReadAsync(id, fromSequenceNr, toSequenceNr, CancellationToken.None);
+            var recovery = s_replay.Value?.Recovery
+                ?? await BeginRecoveryAsync(persistenceId, CancellationToken.None).ConfigureAwait(false);
+            var pages = recovery.ReplayAsync(fromSequenceNr, Math.Min(toSequenceNr, recovery.Head), CancellationToken.None);
             await foreach (var page in pages.ConfigureAwait(false))
             {
                 foreach (var next in page)
@@ -72,7 +80,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
                     }
                     catch (Exception e)
                     {
-                        var offset = await _parts.Value.Reader.FindOffsetAsync(id, next.SequenceNr).ConfigureAwait(false);
+                        var offset = await recovery.FindOffsetAsync(next.SequenceNr).ConfigureAwait(false);
                         throw new UnreadableEventException(persistenceId, next.SequenceNr, offset, e).For(next);
                     }
 
@@ -88,8 +96,9 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override bool AroundReceive(Receive receive, object message)
     {
-        var sender = (message as WriteMessages)?.PersistentActor ?? (message as DeleteMessagesTo)?.PersistentActor;
-        _isImport = sender is null || !MayBePersistent(sender);
+        if (message is ReplayMessages replay) return BeginReplay(receive, replay);
+        _requester = (message as WriteMessages)?.PersistentActor ?? (message as DeleteMessagesTo)?.PersistentActor;
+        _isImport = !Incarnations.MayBePersistent(_requester);
         if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Current?.Map is null)
             return _replies?.TryHandle(message) == true || base.AroundReceive(receive, message);
         if (_replies is null)
@@ -104,17 +113,18 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override Task<IImmutableList<Exception?>?> WriteMessagesAsync(
         IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        _parts.Value.Writer.WriteAsync(messages, _isImport, cancellationToken);
+        _parts.Value.Writer.WriteAsync(messages, _requester, _isImport, cancellationToken);
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
+        var actor = Incarnations.Find(_requester, persistenceId);
         try
         {
-            var (router, writer, _) = _parts.Value;
+            var (router, writer) = _parts.Value;
             await writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            await new ChainReader(router, isUrgent: false).DeleteAsync(
-                persistenceId, toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr),
+            await new IdDeleter(router, persistenceId, actor?.Journal == router ? actor : null).DeleteAsync(
+                toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr),
                 cancellationToken).ConfigureAwait(false);
         }
         catch (QuorumException e)
@@ -123,13 +133,24 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         }
     }
 
-    /// <summary>An actor that has stopped has the type <see cref="ActorBase"/>.</summary>
-    private static bool MayBePersistent(IActorRef writer) => writer switch
+    private bool BeginReplay(Receive receive, ReplayMessages message)
     {
-        ActorRefWithCell local => local.Underlying.Props?.Type is not { } type
-            || type == typeof(ActorBase) || type.IsAssignableTo(typeof(Eventsourced)),
-        _ => writer is IActorRefScope { IsLocal: false },
-    };
+        s_replay.Value = new(Incarnations.BeginReplay(message.PersistentActor, message.PersistenceId));
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            s_replay.Value = null;
+        }
+    }
+
+    private async Task<IdRecovery> BeginRecoveryAsync(string persistenceId, CancellationToken cancellationToken)
+    {
+        var replay = s_replay.Value ?? new(new(persistenceId));
+        return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Does what Akka does for a write: it rejects the events if an adapter fails, and limits the time.</summary>
     private async Task<IImmutableList<Exception?>?> WriteDirectlyAsync(WriteMessages write)
@@ -159,13 +180,17 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     private Parts CreateParts()
     {
         var router = PluginStore.Of(_system).GetRouter(_settings.KeyPrefix);
-        var reader = new ChainReader(router, isUrgent: true);
         var writer = new JournalWriter(
-            _system, new(router, reader, _settings.Sharing), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
-        return new(router, writer, reader) { CallTimeout = _settings.CallTimeout };
+            _system, router, new(router, _settings.Sharing), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
+        return new(router, writer) { CallTimeout = _settings.CallTimeout };
     }
 
-    private sealed record Parts(JournalRouter Router, JournalWriter Writer, ChainReader Reader)
+    private sealed record Replay(Incarnation Actor)
+    {
+        public IdRecovery? Recovery { get; set; }
+    }
+
+    private sealed record Parts(JournalRouter Router, JournalWriter Writer)
     {
         public TimeSpan CallTimeout { get; init; }
     }

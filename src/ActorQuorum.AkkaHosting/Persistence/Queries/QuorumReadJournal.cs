@@ -43,6 +43,8 @@ public sealed class QuorumReadJournal
         (_current, _live) = (new(router, IsLive: false), new(router, IsLive: true));
     }
 
+    internal JournalRouter Router => _live.Router;
+
     /// <summary>Returns a read journal whose queries can leave out events that cannot be read.</summary>
     /// <param name="skips">Gets each such event, and returns true to continue without it.</param>
     /// <returns>A copy of this read journal.</returns>
@@ -155,7 +157,7 @@ public sealed class QuorumReadJournal
     }).SelectMany(ToEnvelopes);
 
     /// <summary>Runs after the buffer, which would drop the event before an unreadable one.</summary>
-    private IEnumerable<EventEnvelope> ToEnvelopes(FoundEvent found)
+    internal IEnumerable<EventEnvelope> ToEnvelopes(FoundEvent found)
     {
         var (offset, id, stored) = found;
         try

@@ -1,5 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Snapshots;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -23,6 +25,9 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     /// <summary>Created on first use, so that an error in the setup reaches the persistent actors instead of a timeout.</summary>
     private readonly Lazy<SlicedSnapshots> _snapshots;
 
+    /// <summary>The sender of the current message.</summary>
+    private IActorRef _requester = ActorRefs.Nobody;
+
     public QuorumSnapshotStore(Config config) => (_settings, _snapshots) = (new(config, PluginSettings.SnapshotSection), new(Open));
 
     public override Task<PersistenceHealthCheckResult> CheckHealthAsync(CancellationToken cancellationToken = default) =>
@@ -35,19 +40,40 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     }
 
     protected override Task<SelectedSnapshot?> LoadAsync(
-        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        RunAsync(persistenceId, "load a snapshot", async snapshots =>
-            await snapshots.LoadAsync(persistenceId, criteria, cancellationToken).ConfigureAwait(false) is var (metadata, payload)
-                ? new SelectedSnapshot(metadata, payload.Deserialize(_system, "snapshot", persistenceId, metadata.SequenceNr))
-                : null);
+        string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
+    {
+        var actor = Incarnations.Begin(_requester, persistenceId);
+        return RunAsync(persistenceId, "load a snapshot", async snapshots =>
+        {
+            if (await snapshots.LoadAsync(actor, Convert(criteria), cancellationToken).ConfigureAwait(false) is not var (found, payload))
+                return null;
+            var state = payload.Deserialize(_system, "snapshot", persistenceId, found.SequenceNr);
+            return new SelectedSnapshot(new(persistenceId, found.SequenceNr, found.Timestamp), state);
+        });
+    }
+
+    protected override bool AroundReceive(Receive receive, object message)
+    {
+        _requester = Sender;
+        try
+        {
+            return base.AroundReceive(receive, message);
+        }
+        finally
+        {
+            _requester = ActorRefs.Nobody;
+        }
+    }
 
     protected override async Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(metadata.SequenceNr);
-        var payload = Payloads.Serialize(_system, snapshot);
+        var actor = Incarnations.Find(_requester, metadata.PersistenceId);
+        var whole = new SnapshotManifest(metadata.Timestamp, Payloads.Serialize(_system, snapshot));
         await RunAsync(metadata.PersistenceId, "save a snapshot", async snapshots =>
         {
-            await snapshots.SaveAsync(metadata, payload, cancellationToken).ConfigureAwait(false);
+            var saver = new SnapshotSaver(snapshots);
+            await saver.SaveAsync(metadata.PersistenceId, metadata.SequenceNr, whole, actor, cancellationToken).ConfigureAwait(false);
             return true;
         }).ConfigureAwait(false);
     }
@@ -69,12 +95,19 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
             metadata.PersistenceId, new(metadata.SequenceNr, latest, metadata.SequenceNr, metadata.Timestamp), cancellationToken);
     }
 
-    protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        RunAsync(persistenceId, "delete snapshots", async snapshots =>
+    protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
+    {
+        var actor = Incarnations.Find(_requester, persistenceId);
+        return RunAsync(persistenceId, "delete snapshots", async snapshots =>
         {
-            await snapshots.DeleteAsync(persistenceId, criteria, cancellationToken).ConfigureAwait(false);
+            var deleter = new SnapshotDeleter(snapshots, persistenceId, actor);
+            await deleter.DeleteAsync(Convert(criteria), cancellationToken).ConfigureAwait(false);
             return true;
         });
+    }
+
+    private static SnapshotCriteria Convert(SnapshotSelectionCriteria criteria) => new(
+        Math.Max(0, criteria.MinSequenceNr), criteria.MaxSequenceNr, criteria.MinTimestamp ?? DateTime.MinValue, criteria.MaxTimeStamp);
 
     private async Task<T> RunAsync<T>(string persistenceId, string action, Func<SlicedSnapshots, Task<T>> operation)
     {
@@ -90,7 +123,8 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
 
     private SlicedSnapshots Open()
     {
-        var snapshots = new SlicedSnapshots(PluginStore.Of(_system).GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"));
+        var store = PluginStore.Of(_system);
+        var snapshots = new SlicedSnapshots(store.GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"), store.GetRouter);
         _ = SweepAsync(snapshots, _settings.AbandonedAfter, _stopped.Token);
         return snapshots;
     }

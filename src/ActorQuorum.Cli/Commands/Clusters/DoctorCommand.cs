@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Doctor;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
@@ -17,7 +18,9 @@ internal static class DoctorCommand
             "Checks all members, from versions and clocks to disks and certificates. Exits with 1 and gives advice if something is wrong.",
             "aq doctor",
             "aq doctor --endpoints 127.0.0.1:2391 -o json");
+        var clusters = new ClusterOptions();
         client.AddTo(command);
+        clusters.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);
@@ -25,12 +28,9 @@ internal static class DoctorCommand
             var members = await new MemberExaminer(etcd, timeout).ExamineAllAsync();
             List<Check> checks = [.. Judge(etcd, members)];
             if (members.Any(member => member.Status is { Leader: > 0 }))
-                checks.AddRange(await new JournalChecks(etcd, timeout, ExamineAsync).RunAsync());
+                checks.AddRange(await new JournalChecks(etcd, clusters.GetValue(parsed), timeout, Judge).RunAsync());
             DoctorOutput.Print(checks, client.Format(parsed));
             return checks.Any(check => check.Findings.Count > 0) ? ExitCode.Failed : ExitCode.Ok;
-
-            async Task<IReadOnlyList<Check>> ExamineAsync(EtcdClient other) =>
-                Judge(other, await new MemberExaminer(other, timeout).ExamineAllAsync());
         });
         return command;
     }

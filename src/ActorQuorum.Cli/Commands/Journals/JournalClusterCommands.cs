@@ -1,6 +1,8 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
@@ -10,6 +12,9 @@ namespace ActorQuorum.Cli.Commands.Journals;
 /// <summary><c>journal clusters</c>, <c>grow</c> and <c>accept</c>: a journal on several clusters.</summary>
 internal static class JournalClusterCommands
 {
+    private static readonly TimeSpan s_plainTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_warningTime = TimeSpan.FromSeconds(5);
+
     public static DocumentedCommand BuildClusters()
     {
         var id = new Argument<string?>("id") { Description = "Show the clusters of this persistence id.", Arity = ArgumentArity.ZeroOrOne };
@@ -60,6 +65,7 @@ internal static class JournalClusterCommands
         return options.Attach(command, async (parsed, journal) =>
         {
             RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), List(parsed));
+            await WarnOfLoginAsync(journal, parsed.GetRequiredValue(name));
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
             var relieved = parsed.GetValue(relieves);
             await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', List(parsed)), relieved, default);
@@ -74,7 +80,7 @@ internal static class JournalClusterCommands
             ErrorLine.Write("Back up every cluster now. An earlier backup does not know the new one.");
         });
 
-        string[] List(ParseResult parsed) => JournalOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
+        string[] List(ParseResult parsed) => ClusterOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
     }
 
     public static DocumentedCommand BuildAccept()
@@ -94,16 +100,40 @@ internal static class JournalClusterCommands
             confirmation.Require(
                 parsed, $"The journal will continue without the events that cluster '{parsed.GetRequiredValue(name)}' has lost. "
                 + "If that cluster replaces another one, the other must have stopped for good.");
-            await journal.Connection.RequireFormerStoppedAsync(parsed.GetRequiredValue(name));
             var recorded = List(parsed) is { } list ? string.Join(',', list) : null;
             await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
             var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
             JournalOutput.Print(clusters, journal.Format);
-            RequireServing(clusters);
+            foreach (var other in clusters.Where(cluster => cluster.Name != parsed.GetRequiredValue(name) && cluster.Problem is not null))
+                ErrorLine.Write($"{other.Problem!.Message.TrimEnd('.')}.");
+            RequireServing(clusters.FindAll(cluster => cluster.Name == parsed.GetRequiredValue(name)));
         });
 
         string[]? List(ParseResult parsed) =>
-            parsed.GetValue(endpoints) is { } text ? JournalOptions.ParseEndpoints("the cluster", text) : null;
+            parsed.GetValue(endpoints) is { } text ? ClusterOptions.ParseEndpoints("the cluster", text) : null;
+    }
+
+    /// <summary>Asks the new cluster as a program without <c>ConfigureClient</c> would.</summary>
+    private static async Task WarnOfLoginAsync(OpenJournal journal, string name)
+    {
+        var added = journal.Connection.Connect(name, []);
+        if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstName) return;
+        var part = journal.Router.Open(new(0, name, ""));
+        await part.ReadShareAsync(part.Unqueued, CancellationToken.None);
+        using var plain = new QuorumClient(new QuorumClientOptions
+        {
+            Endpoints = [.. added.Endpoints.Select(endpoint => endpoint.Address)], RequestTimeout = s_plainTimeout,
+        });
+        try
+        {
+            await plain.Store.GetAsync(journal.Router.Keys.Share.Memory);
+        }
+        catch (QuorumException)
+        {
+            var warning = $"Cluster '{name}' needs a login or certificates. The actors of a program without ConfigureClient will fail.";
+            ErrorLine.Write($"{warning} Press Ctrl-C within {s_warningTime.TotalSeconds} s to stop.");
+            await Task.Delay(s_warningTime);
+        }
     }
 
     private static void RequireServing(List<JournalClusterStatus> clusters)

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
@@ -14,11 +15,12 @@ namespace ActorQuorum.Cli.Commands.Journals;
 internal static class JournalCommand
 {
     public static Command Build() => new DocumentedCommand(
-        "journal", "Shows, erases and imports the events of Akka.Persistence, and adds clusters for them.",
+        "journal", "Shows, erases, imports and backs up the events of Akka.Persistence, and adds clusters for them.",
         "aq journal list", "aq journal show alice", "aq journal sizes")
     {
         BuildList(), BuildShow(), BuildSizes(), BuildExport(), JournalRepairCommands.BuildImport(), JournalRepairCommands.BuildErase(),
         JournalClusterCommands.BuildClusters(), JournalClusterCommands.BuildGrow(), JournalClusterCommands.BuildAccept(),
+        JournalBackupCommands.BuildBackup(), JournalBackupCommands.BuildRestore(),
     };
 
     private static DocumentedCommand BuildList() => WithAction(
@@ -56,18 +58,29 @@ internal static class JournalCommand
     private static DocumentedCommand BuildExport()
     {
         var file = new Argument<string>("file") { Description = "The new file." };
+        var eventsOnly = new Option<bool>("--events-only") { Description = "Leave out the snapshots, and how far events are deleted." };
         var command = new DocumentedCommand(
-            "export", "Writes events to a file as JSON lines, with the exact bytes of their payloads. It leaves out snapshots.",
-            "aq journal export events.jsonl", "aq journal export alice.jsonl alice") { file };
-        var selection = new Selection(command);
-        return WithAction(command, OutputFormat.Simple, async (parsed, journal) =>
+            "export", "Writes events and snapshots to a file as JSON lines, with the exact bytes of their payloads.",
+            "aq journal export events.jsonl", "aq journal export alice.jsonl alice")
         {
-            var (path, count) = (parsed.GetRequiredValue(file), 0L);
+            Details = ["With --tag, --after or --last, the file has only events."],
+        };
+        command.Add(file);
+        var selection = new Selection(command);
+        command.Add(eventsOnly);
+        var options = new JournalOptions(OutputFormat.Simple) { NotesEmptyJournal = true, HasSnapshots = true };
+        return options.Attach(command, async (parsed, open) =>
+        {
+            var path = parsed.GetRequiredValue(file);
             NewFile.Check(path);
+            (long Events, long Snapshots) counts = default;
             try
             {
                 using var output = new WholeFile(path, $"{path}.{Environment.ProcessId}.part");
-                count = await selection.WriteAsync(parsed, journal, new BufferedStream(output.Stream), isLive: false, isExact: true);
+                var stream = new BufferedStream(output.Stream);
+                if (parsed.GetValue(eventsOnly) || !selection.IsWhole(parsed))
+                    counts.Events = await selection.WriteAsync(parsed, new(open.Router, open.Format), stream, isLive: false, isExact: true);
+                else counts = await ExportFile.WriteAsync(open.Router, open.Snapshots, selection.GetId(parsed), stream);
                 output.Commit(replaces: false);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -75,8 +88,7 @@ internal static class JournalCommand
                 throw new CommandFailedException(ExitCode.Failed, $"cannot write {path}: {e.Message}", e);
             }
 
-            if (journal.Format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteNumber("events", count)));
-            else Console.WriteLine($"Events exported to {path}: {count}");
+            JournalOutput.PrintExport(path, counts.Events, counts.Snapshots, open.Format);
         });
     }
 
@@ -137,6 +149,12 @@ internal static class JournalCommand
             command.Add(_id);
             foreach (var option in (Option[])[_tag, _after, _last]) command.Add(option);
         }
+
+        public string? GetId(ParseResult parsed) => parsed.GetValue(_id);
+
+        /// <summary>Whether it has all events of an id, or of the journal.</summary>
+        public bool IsWhole(ParseResult parsed) =>
+            parsed.GetValue(_tag) is null && parsed.GetValue(_after) is null && parsed.GetValue(_last) is null;
 
         public async Task<long> WriteAsync(ParseResult parsed, Journal journal, Stream stream, bool isLive, bool isExact)
         {

@@ -6,6 +6,7 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;
@@ -17,7 +18,14 @@ namespace ActorQuorum.Cli.Commands.Journals;
 /// <param name="Endpoints">The command's endpoints.</param>
 internal sealed record OpenJournal(JournalConnection Connection, OutputFormat Format, TimeSpan Timeout, string[] Endpoints)
 {
+    private const int ChunkBytes = 256 << 10;
+
     public JournalRouter Router => Connection.Router;
+
+    /// <summary>The snapshot store, if it has its own key prefix.</summary>
+    public JournalConnection? SnapshotConnection { get; init; }
+
+    public SlicedSnapshots Snapshots => new(SnapshotConnection?.Router ?? Router, ChunkBytes, _ => Router);
 }
 
 /// <summary>The options that all journal commands have. It connects to the journal, and turns its errors into exit codes.</summary>
@@ -30,11 +38,15 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         Description = $"The journal [default: {PersistenceKeys.DefaultPrefix}].", HelpName = "NAME",
     };
 
-    private readonly Option<string[]> _clusters = new("--cluster")
+    private readonly Option<string?> _snapshotPrefix = new("--snapshot-prefix")
     {
-        Description = "Reach a cluster of the journal at other endpoints than the recorded ones. You can repeat this option.",
-        HelpName = "NAME=HOST:PORT,...",
+        Description = "The key prefix of the snapshot store, if it has its own.", HelpName = "NAME",
     };
+
+    private readonly ClusterOptions _clusters = new();
+
+    /// <summary>Whether the command also works on the snapshot store.</summary>
+    public bool HasSnapshots { get; init; }
 
     /// <summary>Whether the command says so if the journal has no keys.</summary>
     public bool NotesEmptyJournal { get; init; }
@@ -42,37 +54,38 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     /// <summary>Whether it fails instead. A mistyped prefix must not pass for a success.</summary>
     public bool RefusesEmptyJournal { get; init; }
 
-    /// <inheritdoc cref="JournalRouter.ToleratesEmptyFirst"/>
+    /// <inheritdoc cref="JournalRouter.TakesAnyMap"/>
     public bool IsTolerant { get; init; }
 
     /// <summary>Returns a further cluster that the command's arguments name, or null.</summary>
     public Func<ParseResult, (string Name, string[] Endpoints)?>? FindCluster { get; init; }
 
-    public static string[] ParseEndpoints(string source, string text) =>
-        EndpointList.Parse(source, text, error => throw new CommandFailedException(ExitCode.Usage, error));
-
     public DocumentedCommand Attach(DocumentedCommand command, Func<ParseResult, OpenJournal, Task> run)
     {
         command.Add(_prefix);
-        command.Add(_clusters);
+        if (HasSnapshots) command.Add(_snapshotPrefix);
+        _clusters.AddTo(command);
         _client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var prefix = parsed.GetValue(_prefix) ?? PersistenceKeys.DefaultPrefix;
-            if (!PersistenceKeys.IsName(prefix))
-                throw new CommandFailedException(ExitCode.Usage, $"--key-prefix: {PersistenceKeys.NameRule}.");
-            var clusters = GetClusters(parsed);
+            var keys = GetKeys(parsed, _prefix) ?? new(PersistenceKeys.DefaultPrefix);
+            var snapshotKeys = HasSnapshots && GetKeys(parsed, _snapshotPrefix) is { } own && own.Prefix != keys.Prefix ? own : null;
+            var clusters = _clusters.GetValue(parsed);
+            if (FindCluster?.Invoke(parsed) is var (named, endpoints)) clusters.Endpoints[named] = endpoints;
             using var etcd = _client.Connect(parsed);
             try
             {
-                using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), clusters, IsTolerant);
+                using var connection = await JournalConnection.OpenAsync(etcd, keys, clusters, IsTolerant);
+                using var snapshots = snapshotKeys is null ? null : await JournalConnection.OpenAsync(etcd, snapshotKeys, clusters, false);
                 if (NotesEmptyJournal || RefusesEmptyJournal) await NoteIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
-                await run(parsed, new(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed)));
+                var journal = new OpenJournal(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed));
+                await run(parsed, journal with { SnapshotConnection = snapshots });
                 return ExitCode.Ok;
             }
-            catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException)
+            catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException or StaleRouteException)
             {
-                var message = e.Message.Split(EtcdClient.NoUserMessage) is [var cluster, _] ? cluster + EtcdClient.NoUserAdvice : e.Message;
+                var advice = etcd.HasLogin ? JournalConnection.NoLoginAdvice : EtcdClient.NoUserAdvice;
+                var message = e.Message.Split(EtcdClient.NoUserMessage) is [var cluster, _] ? cluster + advice : e.Message;
                 throw new CommandFailedException(GetExitCode(e), message, e);
             }
         });
@@ -105,17 +118,10 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         ErrorLine.Write(note);
     }
 
-    private Dictionary<string, string[]> GetClusters(ParseResult parsed)
+    private static PersistenceKeys? GetKeys(ParseResult parsed, Option<string?> option) => parsed.GetValue(option) switch
     {
-        Dictionary<string, string[]> clusters = [];
-        foreach (var text in parsed.GetValue(_clusters) ?? [])
-        {
-            if (text.Split('=', 2) is not [var name, var list] || !PersistenceKeys.IsName(name))
-                throw new CommandFailedException(ExitCode.Usage, "--cluster needs a name and endpoints, such as second=10.0.1.1:2391.");
-            clusters[name] = ParseEndpoints("--cluster", list);
-        }
-
-        if (FindCluster?.Invoke(parsed) is var (named, endpoints)) clusters[named] = endpoints;
-        return clusters;
-    }
+        null => null,
+        var prefix when PersistenceKeys.IsName(prefix) => new(prefix),
+        _ => throw new CommandFailedException(ExitCode.Usage, $"{option.Name}: {PersistenceKeys.NameRule}."),
+    };
 }

@@ -2,6 +2,8 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 
 namespace ActorQuorum.Cli.Commands.Journals;
@@ -11,7 +13,7 @@ internal static class JournalRepairCommands
 {
     public static DocumentedCommand BuildErase()
     {
-        var id = new Argument<string>("id") { Description = "The persistence id. Stop its actor first." };
+        var id = new Argument<string>("id") { Description = "The persistence id. A running actor of it can store no more." };
         var waits = new Option<bool>("--wait")
         {
             Description = "Wait until the bytes have left the files of every member. Each member rewrites all its files for that.",
@@ -20,12 +22,14 @@ internal static class JournalRepairCommands
         var command = new DocumentedCommand(
             "erase", "Removes a persistence id with its events, snapshots and index entries. After an interruption, run it again.",
             "aq journal erase alice", "aq journal erase alice --wait --yes") { id, waits, confirmation.Option };
-        return new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true }.Attach(command, async (parsed, journal) =>
+        var options = new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true, HasSnapshots = true };
+        return options.Attach(command, async (parsed, journal) =>
         {
             var persistenceId = parsed.GetRequiredValue(id);
             confirmation.Require(parsed, $"This removes all events and snapshots of '{EventOutput.Name(persistenceId)}' for good.");
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
+                Snapshots = journal.SnapshotConnection?.Router,
                 OnWaiting = (cluster, members) => ErrorLine.Write(
                     $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. A member that is down must return, or be removed."),
             };
@@ -37,22 +41,29 @@ internal static class JournalRepairCommands
     {
         var file = new Argument<string>("file") { Description = "A file from `aq journal export`." };
         var command = new DocumentedCommand(
-            "import", "Stores the events of an export that the journal lacks. They get new offsets. After an interruption, run it again.",
+            "import", "Stores what the journal lacks of an export. The events get new offsets. After an interruption, run it again.",
             "aq journal import events.jsonl", "aq journal import events.jsonl --key-prefix copy") { file };
-        return new JournalOptions(OutputFormat.Simple).Attach(command, async (parsed, journal) =>
+        return new JournalOptions(OutputFormat.Simple) { HasSnapshots = true }.Attach(command, async (parsed, journal) =>
         {
-            var import = new JournalImport(journal.Router, parsed.GetRequiredValue(file));
-            await import.RunAsync();
+            var import = await ImportAsync(journal, parsed.GetRequiredValue(file));
+            if (import.EditedIds.FirstOrDefault() is { } edited)
+            {
+                ErrorLine.Write(
+                    $"Ids with edited events: {import.EditedIds.Count()}, such as '{EventOutput.Name(edited)}'. A snapshot would hide the "
+                    + "edits, so such an id gets only the one that replaces its deleted events.");
+            }
+
             if (import.IncompleteIds.Count > 0)
             {
                 ErrorLine.Write(
                     $"Ids with missing sequence numbers: {import.IncompleteIds.Count}, such as "
-                    + $"'{EventOutput.Name(import.IncompleteIds.First())}'. An actor needs a snapshot in place of deleted events.");
+                    + $"'{EventOutput.Name(import.IncompleteIds[0])}'. An actor needs a snapshot in place of deleted events.");
             }
 
             if (journal.Format != OutputFormat.Json)
             {
                 Console.WriteLine($"Events imported: {import.Imported}. Stored or deleted before: {import.Skipped}.");
+                if (import.Snapshots > 0) Console.WriteLine($"Snapshots imported: {import.Snapshots}.");
                 return;
             }
 
@@ -61,7 +72,23 @@ internal static class JournalRepairCommands
                 json.WriteNumber("events", import.Imported);
                 json.WriteNumber("skipped", import.Skipped);
                 json.WriteNumber("incomplete_ids", import.IncompleteIds.Count);
+                json.WriteNumber("snapshots", import.Snapshots);
             }));
         });
+    }
+
+    private static async Task<JournalImport> ImportAsync(OpenJournal journal, string path)
+    {
+        var import = new JournalImport(journal.Router, journal.Snapshots, () => EventFile.Read(path)) { Source = path };
+        try
+        {
+            await import.RunAsync(CancellationToken.None);
+            return import;
+        }
+        catch (InvalidLineException e)
+        {
+            var subject = e.Item is ExportedEvent next ? $"event {next.Event.SequenceNr} of " : "";
+            throw EventFile.Invalid(path, e.Item.Line, $"{subject}'{EventOutput.Name(e.Item.PersistenceId)}' {e.Message}");
+        }
     }
 }

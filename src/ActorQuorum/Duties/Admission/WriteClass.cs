@@ -41,7 +41,7 @@ internal static class WriteClasses
         if (kind == CommandKind.LeaseGrant || (request.Length <= MaxLockBytes && IsLock(kind, request, leases))) return WriteClass.Lock;
         if (RequestCost.NeedsSpace(kind, request)) return WriteClass.Write;
         var deletes = kind is CommandKind.DeleteRange or CommandKind.Txn or CommandKind.LeaseRevoke or CommandKind.DeleteEvents
-            or CommandKind.TrimEvents;
+            or CommandKind.TrimEvents or CommandKind.ChangeJournal;
         return deletes ? WriteClass.Delete : WriteClass.Free;
     }
 

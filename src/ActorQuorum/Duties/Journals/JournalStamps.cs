@@ -1,14 +1,36 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
 
 namespace ActorQuorum.Duties.Journals;
 
 /// <summary>Adds what the state machine cannot know to the commands of journals: the cluster, the time, and a purge's progress.</summary>
 internal sealed class JournalStamps(DutyContext context) : IDuty
 {
+    /// <summary>A purge rewrites the files of all users. So users other than root can begin one only this often.</summary>
+    private static readonly TimeSpan s_purgePause = TimeSpan.FromMinutes(5);
+
     private readonly Dictionary<MemberId, long> _purgedRevisions = [];
+
+    /// <summary>The last purge of such a user, with the revision that the store had then.</summary>
+    private (TimeSpan BegunAt, long Revision)? _userPurge;
+
+    /// <summary>All purges that have waited for the pause pass together, because they are older than the first one's admission.</summary>
+    public Hold? Admit(Request request)
+    {
+        if (request.Payload.Span is not [_, (byte)CommandKind.PurgeJournal, ..] || !context.IsLeading) return null;
+        if (!Command.TryDecode(request.Payload, out _, out var body, out var caller)) return null;
+        var view = context.State.View;
+        if (JournalPurge.Read(body) is not { Revision: > 0 } purge || purge.Revision <= _userPurge?.Revision) return null;
+        if (AccessRules.CheckRoot(view.Auth, caller) is null) return null;
+        if (context.Now < _userPurge?.BegunAt + s_purgePause)
+            return new(QuorumError.Overloaded, $"only root can begin more than one purge in {s_purgePause.TotalMinutes} minutes", false);
+        if (AccessRules.CheckKeys(view.Auth, caller, KeyAccess.Write, purge.Keys.All) is null) _userPurge = (context.Now, view.Revision);
+        return null;
+    }
 
     public void Handle(object message)
     {

@@ -21,6 +21,12 @@ internal sealed record AppendRecord(
     /// <summary>Whether the writer has found <see cref="KnownHighest"/> to be the head in the earlier clusters of the slice.</summary>
     public bool Continues { get; init; }
 
+    /// <summary>The new <see cref="IdRecord.Writer"/>. Zero in an append that names no writers.</summary>
+    public int Writer { get; init; }
+
+    /// <summary>The record is refused if the id has another writer than this one. Null accepts any.</summary>
+    public int? KnownWriter { get; init; }
+
     /// <summary>The value without its format and its epoch, which take one byte each.</summary>
     public ReadOnlyMemory<byte> AfterEpoch => Value[2..];
 }
@@ -71,6 +77,9 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>Only a strict append can have this flag.</summary>
     private const int ShareFlag = 8;
 
+    /// <summary>Only a strict append can have this flag.</summary>
+    private const int WritersFlag = 16;
+
     private static readonly DateTimeOffset s_origin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     public Sharing Sharing { get; init; }
@@ -81,23 +90,29 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>The <see cref="JournalCluster.Id"/> that the writer expects here. Null if it knows no map.</summary>
     public long? ShareId { get; init; }
 
+    /// <summary>Whether each record ends with the fields of <see cref="WriteWriters"/>.</summary>
+    public bool NamesWriters { get; init; }
+
     public int KeyCount => Records.Sum(record => AppendRecord.UntaggedKeys + record.Tags.Length);
 
     public static bool NeedsStamp(ReadOnlySpan<byte> command) =>
-        command is [_, (byte)CommandKind.Append or (byte)CommandKind.MapJournal, ..];
+        command is [_, (byte)CommandKind.Append or (byte)CommandKind.MapJournal or (byte)CommandKind.ChangeJournal, ..];
 
     /// <summary>Begins a request. <see cref="Write"/> adds each record.</summary>
     public static PackedWriter Begin(
-        PersistenceKeys keys, int records, int capacity, Sharing sharing = default, bool isStrict = false, long? shareId = null)
+        PersistenceKeys keys, int records, int capacity, Sharing sharing = default, int level = FeatureLevel.Appends,
+        long? shareId = null)
     {
-        var flags = (int)sharing + (isStrict ? StrictFlag : 0) + (shareId is null ? 0 : ShareFlag);
+        var flags = (int)sharing + (shareId is null ? 0 : ShareFlag);
+        if (level >= FeatureLevel.StrictAppends) flags += StrictFlag;
+        if (level >= FeatureLevel.IdRecords) flags += WritersFlag;
         var request = new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix).Number(flags);
         if (shareId is { } id) request.FixedNumber(id);
         return request.Number(records);
     }
 
-    /// <summary>Reads only the start of a request.</summary>
-    public static bool HasStrictFlag(ReadOnlySpan<byte> request)
+    /// <summary>Returns the feature level that a request needs. It reads only the start.</summary>
+    public static int GetLevel(ReadOnlySpan<byte> request)
     {
         try
         {
@@ -105,20 +120,22 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             reader.FixedNumber();
             reader.FixedNumber();
             reader.Bytes();
-            return (reader.Number() & StrictFlag) != 0;
+            var flags = reader.Number();
+            if ((flags & StrictFlag) == 0) return FeatureLevel.Appends;
+            return (flags & WritersFlag) == 0 ? FeatureLevel.StrictAppends : FeatureLevel.IdRecords;
         }
         catch (InvalidDataException)
         {
-            return false;
+            return FeatureLevel.Appends;
         }
     }
 
     /// <summary>
-    /// Returns a request as a feature level sees it. A leader of version 0.9 puts a strict append into the log, and refuses it as malformed
-    /// when it applies it. Its newer followers must do exactly the same.
+    /// Returns a request as a feature level sees it. An older leader puts an append with a new flag into the log, and refuses it as
+    /// malformed when it applies it. Its newer followers must do exactly the same.
     /// </summary>
     public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
-        level < FeatureLevel.StrictAppends && kind == CommandKind.Append && HasStrictFlag(request.Span) ? default : request;
+        kind == CommandKind.Append && GetLevel(request.Span) > Math.Max(level, FeatureLevel.Appends) ? default : request;
 
     /// <summary>In a request with a <see cref="ShareId"/>, the number for <see cref="AppendRecord.Continues"/> must follow.</summary>
     public static void Write(
@@ -127,6 +144,14 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         request.Bytes(id.Span).Number(knownHighest).Number(last).Number(tags.Count);
         foreach (var tag in tags) request.Bytes(KeyName.Of(tag).Span);
         request.Bytes(value);
+    }
+
+    /// <summary>Ends a record. Usually a writer follows itself, and its mark is sent once.</summary>
+    public static void WriteWriters(PackedWriter request, int writer, int? knownWriter)
+    {
+        var known = knownWriter is null ? KnownWriter.Any : knownWriter == writer ? KnownWriter.Same : KnownWriter.Other;
+        request.Mark(writer).Number((int)known);
+        if (known == KnownWriter.Other) request.Mark(knownWriter!.Value);
     }
 
     /// <summary>Returns a copy of a command with the leader's cluster and time.</summary>
@@ -150,10 +175,11 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             var time = reader.FixedNumber();
             var prefix = reader.Text();
             var flags = reader.Number();
-            var sharing = (Sharing)(flags & ~(StrictFlag | ShareFlag));
+            var sharing = (Sharing)(flags & ~(StrictFlag | ShareFlag | WritersFlag));
             var isStrict = (flags & StrictFlag) != 0;
             long? shareId = (flags & ShareFlag) == 0 ? null : reader.FixedNumber();
-            if (shareId is not null && !isStrict) return null;
+            var namesWriters = (flags & WritersFlag) != 0;
+            if ((shareId is not null || namesWriters) && !isStrict) return null;
             var count = reader.Count();
             if (count > MaxRecords || !Enum.IsDefined(sharing) || !PersistenceKeys.IsName(prefix)) return null;
             var records = new AppendRecord[count];
@@ -161,8 +187,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             var events = 0L;
             for (var i = 0; i < count; i++)
             {
-                records[i] = ReadRecord(ref reader, request, i, keysLeft);
-                if (shareId is not null && reader.Number() != 0) records[i] = records[i] with { Continues = true };
+                records[i] = ReadRecord(ref reader, request, i, keysLeft, flags);
                 keysLeft -= AppendRecord.UntaggedKeys + records[i].Tags.Length;
                 events += records[i].Events;
             }
@@ -170,7 +195,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             if (!reader.IsAtEnd || events > MaxEvents) return null;
             return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records)
             {
-                Sharing = sharing, IsStrict = isStrict, ShareId = shareId,
+                Sharing = sharing, IsStrict = isStrict, ShareId = shareId, NamesWriters = namesWriters,
             };
         }
         catch (InvalidDataException)
@@ -179,7 +204,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         }
     }
 
-    private static AppendRecord ReadRecord(ref PackedReader reader, ReadOnlyMemory<byte> request, int number, int keysLeft)
+    private static AppendRecord ReadRecord(ref PackedReader reader, ReadOnlyMemory<byte> request, int number, int keysLeft, long flags)
     {
         var id = reader.Name(request);
         var knownHighest = reader.Number();
@@ -190,8 +215,21 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         for (var i = 0; i < tagCount; i++) tags[i] = reader.Name(request);
         if (tagCount > 1 && tags.DistinctBy(tag => new Bytes(tag.Memory)).Count() < tagCount) throw reader.Damaged();
         var value = reader.Bytes(request);
-        return new(number, id, knownHighest, last, CountEvents(value.Span), tags, value);
+        var continues = (flags & ShareFlag) != 0 && reader.Number() != 0;
+        var writer = (flags & WritersFlag) == 0 ? 0 : reader.Mark();
+        return new(number, id, knownHighest, last, CountEvents(value.Span), tags, value)
+        {
+            Continues = continues, Writer = writer, KnownWriter = (flags & WritersFlag) == 0 ? null : ReadKnownWriter(ref reader, writer),
+        };
     }
+
+    private static int? ReadKnownWriter(ref PackedReader reader, int writer) => (KnownWriter)reader.Number() switch
+    {
+        KnownWriter.Any => null,
+        KnownWriter.Same => writer,
+        KnownWriter.Other => reader.Mark(),
+        _ => throw reader.Damaged(),
+    };
 
     /// <summary>Also checks that the record has epoch 0, and at least one event.</summary>
     private static int CountEvents(ReadOnlySpan<byte> record)
@@ -201,5 +239,13 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         reader.Bytes();
         var events = reader.Count();
         return record[1] == 0 && events > 0 ? events : throw reader.Damaged();
+    }
+
+    /// <summary>The numbers are stored in the log.</summary>
+    private enum KnownWriter
+    {
+        Any = 0,
+        Same = 1,
+        Other = 2,
     }
 }

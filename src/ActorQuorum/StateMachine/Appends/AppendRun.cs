@@ -16,7 +16,8 @@ namespace ActorQuorum.StateMachine.Appends;
 /// <param name="batch">The records.</param>
 /// <param name="revision">The new revision.</param>
 /// <param name="share">This cluster's share, or null for a journal on one cluster.</param>
-internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share)
+/// <param name="hasRecords">Whether the feature level lets a head be a whole <see cref="IdRecord"/>.</param>
+internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasRecords)
 {
     /// <summary>A record takes at least this many offsets. That limits the entries that a reader must sort for one epoch.</summary>
     private const int MinOffsetsPerRecord = 16;
@@ -34,6 +35,9 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
 
     private readonly List<AppendRecord> _lastOfEachId = new(batch.Records.Length);
     private readonly List<AppendRecord> _withNewIds = [];
+
+    /// <summary>The fields of an id's record that an append keeps, by the id's place in <see cref="_lastOfEachId"/>.</summary>
+    private Dictionary<int, ReadOnlyMemory<byte>>? _keptFields;
 
     /// <summary>For each record, the distance of its last event from the first offset.</summary>
     private readonly int[] _positions = new int[batch.Records.Length];
@@ -60,7 +64,7 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     {
         AppendRecord[] sorted = [.. batch.Records];
         Array.Sort(sorted, CompareIdsAndPlaces);
-        long? head = null;
+        StoredHead? head = null;
         var result = AppendResult.Stored;
         for (var i = 0; i < sorted.Length; i++)
         {
@@ -73,34 +77,45 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
             _refused[record.Number] = (byte)result;
             if (result != AppendResult.Stored) continue;
             Invariant.Check(record.LastSequenceNr > record.KnownHighest, "a record that was read must advance its head");
-            if (head is null) _withNewIds.Add(record);
-            head = record.LastSequenceNr;
+            if (head is null || (hasRecords && head.Value.SequenceNr == 0)) _withNewIds.Add(record);
+            if (head is { Rest.IsEmpty: false } stored) (_keptFields ??= [])[_lastOfEachId.Count] = stored.Rest;
+            head = new(record.LastSequenceNr, record.Writer, Rest: default);
             _accepted.Add(record);
             if (isFirst) _lastOfEachId.Add(record);
             else _lastOfEachId[^1] = record;
         }
     }
 
-    private AppendResult Judge(AppendRecord record, long? head)
+    private AppendResult Judge(AppendRecord record, StoredHead? stored)
     {
         if (share is not null)
         {
             var slice = Slices.Of(record.Id);
             if (!share.Owns(slice)) return AppendResult.OtherCluster;
-            if (head is null && share.Inherits(slice)) return record.Continues ? AppendResult.Stored : AppendResult.EarlierHead;
+            var isKnownToBeNew = batch.NamesWriters && share.IsSettled(slice);
+            if (stored is null && share.Inherits(slice) && !isKnownToBeNew)
+                return record.Continues ? AppendResult.Stored : AppendResult.EarlierHead;
         }
 
-        var leavesHole = batch.IsStrict && (head ?? 0) < record.KnownHighest;
-        return head > record.KnownHighest || leavesHole ? AppendResult.Conflict : AppendResult.Stored;
+        var (head, writer, _) = stored ?? default;
+        var leavesHole = batch.IsStrict && head < record.KnownHighest;
+        var hasOtherWriter = writer != 0 && record.KnownWriter is { } known && known != writer;
+        var isBehind = stored is not null && head > record.KnownHighest;
+        return isBehind || leavesHole || hasOtherWriter ? AppendResult.Conflict : AppendResult.Stored;
     }
 
-    /// <summary>A damaged head refuses only its own id.</summary>
-    private long? ReadHead(KeyName id)
+    /// <summary>A head that is damaged, or is being erased, refuses only its own id.</summary>
+    private StoredHead? ReadHead(KeyName id)
     {
         if (Find(_keys.Write(_key, 'h', id.Span)) is not { } head) return null;
-        if (head.ValueLength != 1 + sizeof(long)) return long.MaxValue;
-        var value = head.Value.Span;
-        return value[0] == PackedWriter.Format ? BinaryPrimitives.ReadInt64BigEndian(value[1..]) : long.MaxValue;
+        var isRecord = hasRecords && head.ValueLength is >= IdRecord.WriterEnd and <= IdRecord.MaxBytes;
+        if (!isRecord && head.ValueLength != IdRecord.HeadEnd) return StoredHead.Closed;
+        var value = head.Value;
+        if (value.Span[0] != PackedWriter.Format) return StoredHead.Closed;
+        var sequenceNr = BinaryPrimitives.ReadInt64BigEndian(value.Span[1..]);
+        return isRecord
+            ? new(sequenceNr, BinaryPrimitives.ReadInt32BigEndian(value.Span[IdRecord.HeadEnd..]), value[IdRecord.WriterEnd..].ToArray())
+            : new(sequenceNr, Writer: 0, Rest: default);
     }
 
     /// <summary>Everything that can find a damaged value comes before the first put, because a refusal must change nothing.</summary>
@@ -225,12 +240,20 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
 
     private void PutHeads()
     {
-        var heads = index.AllocateValues(_lastOfEachId.ConvertAll(static _ => 1 + sizeof(long)));
+        List<int> lengths = new(_lastOfEachId.Count);
+        for (var i = 0; i < _lastOfEachId.Count; i++)
+            lengths.Add(_lastOfEachId[i].Writer == 0 && GetKept(i).IsEmpty ? IdRecord.HeadEnd : IdRecord.WriterEnd + GetKept(i).Length);
+        var heads = index.AllocateValues(lengths);
         for (var i = 0; i < heads.Length; i++)
         {
-            _value.Reset().FixedNumber(_lastOfEachId[i].LastSequenceNr).Written.CopyTo(heads[i].Span);
-            index.PutAllocated(_keys.Write(_key, 'h', _lastOfEachId[i].Id.Span), heads[i], revision);
+            var record = _lastOfEachId[i];
+            var start = _value.Reset().FixedNumber(record.LastSequenceNr).Mark(record.Writer).Written;
+            start[..Math.Min(start.Length, lengths[i])].CopyTo(heads[i].Span);
+            GetKept(i).CopyTo(heads[i][^GetKept(i).Length..]);
+            index.PutAllocated(_keys.Write(_key, 'h', record.Id.Span), heads[i], revision);
         }
+
+        ReadOnlyMemory<byte> GetKept(int place) => _keptFields?.GetValueOrDefault(place) ?? default;
     }
 
     private void PutNewIds()
@@ -250,4 +273,10 @@ internal sealed class AppendRun(IKeyIndex index, AppendBatch batch, long revisio
     private void Put(ReadOnlySpan<byte> key, PackedWriter value) => index.Put(key, value.Written.ToArray(), revision);
 
     private KeyVersion? Find(ReadOnlySpan<byte> key) => index.TryFind(key, out var found) ? found.Newest : null;
+
+    /// <summary>The two fields of an <see cref="IdRecord"/> that an append replaces, and the bytes of the others.</summary>
+    private readonly record struct StoredHead(long SequenceNr, int Writer, ReadOnlyMemory<byte> Rest)
+    {
+        public static StoredHead Closed => new(long.MaxValue, Writer: 0, Rest: default);
+    }
 }

@@ -21,6 +21,7 @@ internal static class JournalCommands
         CommandKind.MapJournal => MapChange.Read(request)?.Keys,
         CommandKind.PurgeJournal => JournalPurge.Read(request)?.Keys,
         CommandKind.NoteDelete => DeleteNote.Read(request)?.Keys,
+        CommandKind.ChangeJournal => JournalChange.Read(request)?.Keys,
         _ => RecordTrim.Read(request)?.Keys,
     };
 
@@ -34,11 +35,12 @@ internal static class JournalCommands
         {
             var outcome = kind switch
             {
-                CommandKind.Append => Append(index, request, revision, knowsClusters),
+                CommandKind.Append => Append(index, request, revision, level),
                 CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, canErase: knowsClusters),
-                CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision),
+                CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.IdRecords),
                 CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
                 CommandKind.NoteDelete => DeleteNote.Read(request)?.Apply(index, revision),
+                CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
             return outcome ?? new(Refusal.MalformedMessage);
@@ -54,10 +56,10 @@ internal static class JournalCommands
         }
     }
 
-    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, bool knowsClusters)
+    private static WriteOutcome? Append(IKeyIndex index, ReadOnlyMemory<byte> request, long revision, int level)
     {
         if (AppendBatch.Read(request) is not { } batch) return null;
-        var share = knowsClusters ? JournalShare.Find(index, batch.Keys.Share.Span) : null;
-        return new AppendRun(index, batch, revision, share).Apply();
+        var share = level >= FeatureLevel.JournalClusters ? JournalShare.Find(index, batch.Keys.Share.Span) : null;
+        return new AppendRun(index, batch, revision, share, hasRecords: level >= FeatureLevel.IdRecords).Apply();
     }
 }

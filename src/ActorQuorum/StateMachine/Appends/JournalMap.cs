@@ -96,7 +96,10 @@ internal sealed class JournalMap
         if (relieved is { } source) kept[source] = 0;
         var wanted = relieved is null ? Slices.Count / (kept.Count(count => count > 0) + 1) : 0;
         for (var taken = 0; taken < wanted; taken++) kept[kept.IndexOf(kept.Max())]--;
-        var moves = owned.Select((slices, from) => new SliceMove(from, Clusters.Length, [.. slices.Skip(kept[from])], LeavesData: true));
+
+        // Slices that have moved often stay, so that their ids depend on few clusters.
+        var leaving = owned.Select((slices, from) => slices.OrderByDescending(slice => _chains[slice].Length).Skip(kept[from]).Order());
+        var moves = leaving.Select((slices, from) => new SliceMove(from, Clusters.Length, [.. slices], LeavesData: true));
         return new(Version + 1, Clusters.Add(added), [.. Moves, .. moves.Where(move => !move.Slices.IsEmpty)], SealedMoves);
     }
 
@@ -106,6 +109,9 @@ internal sealed class JournalMap
     /// <summary>All moves must be sealed, because cluster 0 decides this version.</summary>
     public JournalMap WithEndpoints(int cluster, string endpoints) =>
         new(Version + 1, Clusters.SetItem(cluster, Clusters[cluster] with { Endpoints = endpoints }), Moves, SealedMoves);
+
+    /// <summary>Returns the map of another journal with the same slices.</summary>
+    public JournalMap WithClusters(IEnumerable<JournalCluster> clusters) => new(Version, [.. clusters], Moves, SealedMoves);
 
     public byte[] Encode()
     {

@@ -1,3 +1,4 @@
+using System.Numerics;
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Index;
 
@@ -13,6 +14,12 @@ namespace ActorQuorum.StateMachine.Appends;
 internal sealed record JournalShare(long JournalId, long Id, long RaftId, long Version, byte[] Owned, byte[] Inherited)
 {
     private const int SetBytes = Slices.Count / 8;
+
+    /// <summary>A bit for each slice whose records this cluster has all received. Null until the first <see cref="Settlement"/>.</summary>
+    public byte[]? Settled { get; init; }
+
+    /// <summary>Changes whenever the share does. A read can name it, and so needs no second read to check its cluster.</summary>
+    public long Token => ShareGuard.ToToken(Id, RaftId, Version, Settled?.Sum(bits => BitOperations.PopCount(bits)) ?? -1);
 
     public static JournalShare Create(JournalMap map, long id, long raftId)
     {
@@ -38,6 +45,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
         var share = new JournalShare(
             JournalId: reader.FixedNumber(), Id: reader.FixedNumber(), RaftId: reader.FixedNumber(), Version: reader.Number(),
             Owned: reader.Bytes().ToArray(), Inherited: reader.Bytes().ToArray());
+        if (reader.Rest.Length == 2 + SetBytes && reader.Rest is [0x80, 1, ..]) share = share with { Settled = reader.Bytes().ToArray() };
         return share.Owned.Length == SetBytes && share.Inherited.Length == SetBytes ? share : throw reader.Damaged();
     }
 
@@ -45,8 +53,18 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
 
     public bool Inherits(int slice) => Contains(Inherited, slice);
 
-    public byte[] Encode() => new PackedWriter()
-        .FixedNumber(JournalId).FixedNumber(Id).FixedNumber(RaftId).Number(Version).Bytes(Owned).Bytes(Inherited).Written.ToArray();
+    /// <summary>Whether an id of the slice that has no record here has none in any earlier cluster.</summary>
+    public bool IsSettled(int slice) => Settled is not null && Contains(Settled, slice);
+
+    public JournalShare Settle() => this with { Settled = [.. Owned.Select((bits, i) => (byte)(bits | (Settled?[i] ?? 0)))] };
+
+    public byte[] Encode()
+    {
+        var writer = new PackedWriter().FixedNumber(JournalId).FixedNumber(Id).FixedNumber(RaftId).Number(Version);
+        writer.Bytes(Owned).Bytes(Inherited);
+        if (Settled is not null) writer.Bytes(Settled);
+        return writer.Written.ToArray();
+    }
 
     private static bool Contains(byte[] set, int slice) => (set[slice / 8] & (1 << (slice % 8))) != 0;
 

@@ -61,13 +61,14 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
         new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).Number((int)Step).FixedNumber(Id).Bytes(Map.Encode());
 
     /// <exception cref="InvalidDataException">The stored share is damaged.</exception>
-    public WriteOutcome Apply(IKeyIndex index, long revision)
+    public WriteOutcome Apply(IKeyIndex index, long revision, bool keepsSettled)
     {
         var share = JournalShare.Find(index, Keys.Share.Span);
         var hasData = index.Count(Keys.Data) > 0;
         var (map, raftId) = share is null ? Begin(hasData) : Continue(share, hasData);
         if (map is null) return new(null);
-        index.Put(Keys.Share.Span, JournalShare.Create(map, Id, raftId).Encode(), revision);
+        var settled = keepsSettled ? share?.Settled : null;
+        index.Put(Keys.Share.Span, (JournalShare.Create(map, Id, raftId) with { Settled = settled }).Encode(), revision);
         index.Put(Keys.Map.Span, map.Encode(), revision);
         return new(null, HasChanged: true);
     }

@@ -50,6 +50,8 @@ internal ref struct PackedReader
 
     public long FixedNumber() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
 
+    public int Mark() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
+
     public ReadOnlySpan<byte> Bytes() => Take(Count());
 
     /// <summary>Reads bytes as a slice of the value.</summary>

@@ -52,6 +52,14 @@ internal sealed class PackedWriter
         return this;
     }
 
+    /// <summary>Writes the four bytes of a writer's mark, highest first.</summary>
+    public PackedWriter Mark(int mark)
+    {
+        BinaryPrimitives.WriteInt32BigEndian(_buffer.GetSpan(sizeof(int)), mark);
+        _buffer.Advance(sizeof(int));
+        return this;
+    }
+
     public PackedWriter Bytes(ReadOnlySpan<byte> bytes)
     {
         Number(bytes.Length);

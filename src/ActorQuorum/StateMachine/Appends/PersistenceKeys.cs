@@ -112,6 +112,10 @@ internal sealed class PersistenceKeys
     /// <summary>The number is inverted, so that the newest snapshot comes first.</summary>
     public ByteString Snapshot(KeyName id, long sequenceNr) => Key('s', id.Span, long.MaxValue - sequenceNr);
 
+    /// <summary>The snapshots between two inclusive bounds, newest first.</summary>
+    public KeyInterval Snapshots(KeyName id, long from, long to = long.MaxValue) =>
+        new(Snapshot(id, to).Memory, After(Snapshot(id, from)).Memory);
+
     /// <summary>The key of a <see cref="DeleteNote"/>.</summary>
     public ByteString Note(KeyName id) => Key('d', id.Span);
 

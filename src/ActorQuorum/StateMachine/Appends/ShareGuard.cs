@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Core;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
@@ -14,6 +15,9 @@ internal static class ShareGuard
     /// <summary>A plugin that knows the map reads at this revision. Like zero, it selects the newest state.</summary>
     public const long MappedRevision = -1;
 
+    /// <summary>A read of a journal's keys at this revision or a lower one names a <see cref="JournalShare.Token"/>.</summary>
+    private const long HighestToken = -(1L << 62);
+
     private const int FailedPrecondition = 9;
 
     public static Refusal Misrouted { get; } = new(
@@ -21,10 +25,18 @@ internal static class ShareGuard
         "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
         + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
 
+    public static long ToToken(params ReadOnlySpan<long> fields)
+    {
+        var hash = 0UL;
+        foreach (var field in fields) hash = new SplitMix64(hash ^ (ulong)field).Next();
+        return HighestToken - (long)(hash >> 3);
+    }
+
     /// <summary>Checks the reads with which a recovery or a query begins: of a head, of snapshots, or of the issued offsets.</summary>
     public static Refusal? CheckRead(IKeyReader index, in RangeFields range)
     {
         var start = range.Interval.Start.Span;
+        if (range.Revision <= HighestToken && FindLetter(start) >= 0) return HasToken(index, start, range.Revision) ? null : Misrouted;
         var at = range.Revision == 0 ? FindLetter(start) : -1;
         if (at < 0 || (char)start[at] is not ('h' or 's' or 'v' or 'w')) return null;
         var end = range.Interval.RangeEnd.Span;
@@ -41,6 +53,18 @@ internal static class ShareGuard
             if (!IsPermitted(index, compare.Interval.Start))
                 return Misrouted;
         return null;
+    }
+
+    private static bool HasToken(IKeyReader index, ReadOnlySpan<byte> key, long token)
+    {
+        try
+        {
+            return JournalShare.Find(index, GetShareKey(key, FindLetter(key)))?.Token == token;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
     }
 
     private static bool IsPermitted(IKeyReader index, ReadOnlyMemory<byte> compared)

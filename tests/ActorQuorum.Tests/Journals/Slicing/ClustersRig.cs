@@ -41,7 +41,7 @@ internal sealed class ClustersRig
         new JournalGrowth(Start().Router) { FirstEndpoints = "first" }.AddAsync(name, name, relieves, default);
 
     public Task<JournalMap> AcceptAsync(string name, params string[] named) =>
-        new JournalGrowth(new(CreateLinks(named), TestEvents.Keys) { ToleratesEmptyFirst = true }).AcceptAsync(name, null, default);
+        new JournalGrowth(new(CreateLinks(named), TestEvents.Keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
 
     private ClusterLinks CreateLinks(string[] named) =>
         new(named.Prepend("first").ToDictionary(name => name, Open), cluster => Open(cluster.Endpoints));

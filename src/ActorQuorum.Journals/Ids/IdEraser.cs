@@ -1,11 +1,15 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 
-namespace ActorQuorum.Journals.Slicing;
+namespace ActorQuorum.Journals.Ids;
 
-/// <summary>Removes a persistence id from all clusters. After an interruption, it can run again.</summary>
+/// <summary>
+/// Removes a persistence id from all clusters. Its record says first that an erasure is under way, and goes last. So after an interruption,
+/// the id neither recovers nor writes until the erasure has run again.
+/// </summary>
 internal sealed class IdEraser(JournalRouter router, string persistenceId)
 {
     private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(500);
@@ -15,6 +19,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private long _events;
     private long _snapshots;
 
+    /// <summary>The snapshot store, if it has its own key prefix.</summary>
+    public JournalRouter? Snapshots { get; init; }
+
     /// <summary>Gets a cluster's name and the members that it waits for, whenever those change.</summary>
     public Action<string, IReadOnlyList<string>>? OnWaiting { get; init; }
 
@@ -22,18 +29,29 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <param name="cancellationToken">Stops the work.</param>
     public async Task<ErasedId> EraseAsync(bool waitsForFiles, CancellationToken cancellationToken)
     {
+        List<JournalPart> parts = [];
+        if (Snapshots is { } store)
+        {
+            await router.RunAsync(view => BeginAsync(view, cancellationToken), cancellationToken).AnyContext();
+            var eraser = new IdEraser(store, persistenceId);
+            parts = await store.RunAsync(view => eraser.EraseAsync(view, searchesIndexes: false, cancellationToken), cancellationToken)
+                .AnyContext();
+            _snapshots = eraser._snapshots;
+        }
+
         var chain = await router.RunAsync(view => EraseAsync(view, waitsForFiles, cancellationToken), cancellationToken).AnyContext();
+        parts.InsertRange(0, chain);
         var erasedAt = Scheduler.Time.GetUtcNow();
-        if (waitsForFiles) await Task.WhenAll(chain.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
+        if (waitsForFiles) await Task.WhenAll(parts.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
         return new()
         {
-            Events = _events, Snapshots = _snapshots, Clusters = [.. chain.Select(part => part.Name)], ErasedAt = erasedAt,
+            Events = _events, Snapshots = _snapshots, Clusters = [.. parts.Select(part => part.Name).Distinct()], ErasedAt = erasedAt,
             HasLeftFiles = waitsForFiles,
         };
     }
 
     private static QuorumException IsRunning(string change) =>
-        new(QuorumError.Refused, $"its actor has {change} meanwhile. Stop the actor, and erase it again");
+        new(QuorumError.Refused, $"the id has {change} meanwhile. Stop its actor and any other erasure, and erase it again");
 
     /// <summary>A damaged value must not keep the rest from being erased. Its chunks cannot be found any more.</summary>
     private static Guid? FindUpload(KeyValue stored, bool isMarker)
@@ -48,12 +66,25 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
     }
 
-    /// <summary>The oldest cluster goes first. After an interruption, a recovery then fails, and does not return an old state.</summary>
+    /// <summary>Marks the records, the owner's first. Returns the clusters that are marked.</summary>
+    private async Task<HashSet<JournalPart>> BeginAsync(JournalView view, CancellationToken cancellationToken)
+    {
+        var chain = view.GetChain(_id);
+        foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
+        await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
+        HashSet<JournalPart> marked = [];
+        foreach (var part in chain)
+            if (await part.TryChangeAsync(new IdErasure(_id, IsForOwner: part == chain[0]), cancellationToken).AnyContext() is not null)
+                marked.Add(part);
+        return marked;
+    }
+
+    /// <summary>The oldest cluster goes first, so that the owner's mark covers all steps.</summary>
     private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
+        var marked = await BeginAsync(view, cancellationToken).AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
-        foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
-        foreach (var part in chain) await EraseAsync(part, searchesIndexes, cancellationToken).AnyContext();
+        foreach (var part in chain) await EraseAsync(part, marked.Contains(part), searchesIndexes, cancellationToken).AnyContext();
         await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
         return chain;
     }
@@ -81,7 +112,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
 
         async Task<ReadOnlyMemory<byte>> SendAsync() =>
-            await part.Unqueued.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(_keys, revision).Encode(), cancellationToken)
+            await part.Unqueued.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(part.Keys, revision).Encode(), cancellationToken)
                 .AnyContext() ?? throw CommandSender.LacksClusters($"the id is erased, but its bytes stay, because cluster '{part.Name}'");
     }
 
@@ -91,16 +122,19 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         await router.ConfirmAsync(view, part, found, cancellationToken).AnyContext();
     }
 
-    private async Task EraseAsync(JournalPart part, bool searchesIndexes, CancellationToken cancellationToken)
+    private async Task EraseAsync(JournalPart part, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
     {
         var reader = new StoreReader(part.Other);
-        var deleter = new EventDeleter(part.Other, _keys);
+        var deleter = new EventDeleter(part.Other, _keys) { TrySendWithRecord = isMarked ? SendAsync : null };
         var (head, revision) = await reader.GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
-        await EraseSnapshotsAsync(part, cancellationToken).AnyContext();
+        if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..]) throw IsRunning("begun again");
+        var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
+        await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();
         var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
         try
         {
-            await deleter.DeleteAsync(_id, Head.Decode(head), cancellationToken).AnyContext();
+            var to = isMarked && head is not null ? long.MaxValue : Head.Decode(head);
+            await deleter.DeleteAsync(_id, to, cancellationToken).AnyContext();
         }
         catch (InvalidDataException)
         {
@@ -111,7 +145,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         if (searchesIndexes) await new IndexSearch(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
         var last = new TxnRequest
         {
-            Compare = { Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0) },
+            Compare = { unchanged },
             Success =
             {
                 Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)), Txn.Delete(_keys.Note(_id)),
@@ -120,9 +154,16 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         _events += events;
         if (!(await part.Other.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
             throw IsRunning("stored more events");
+
+        async Task<bool> SendAsync(DeleteBatch? batch, RecordTrim? trim)
+        {
+            var step = new IdDelete(_id, CreatedAt: 0, IdDelete.Erasing) { Batch = batch, Trim = trim };
+            var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
+            return result == ChangeResult.Done ? true : throw IsRunning("begun again");
+        }
     }
 
-    private async Task EraseSnapshotsAsync(JournalPart part, CancellationToken cancellationToken)
+    private async Task EraseSnapshotsAsync(JournalPart part, Compare unchanged, CancellationToken cancellationToken)
     {
         var reader = new StoreReader(part.Other);
         if ((await reader.GetAsync(_keys.Upload(_id), cancellationToken).AnyContext()).Entry is { } marker)
@@ -139,7 +180,10 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
         async Task DeleteAsync(KeyValue stored, Guid? upload)
         {
-            var txn = new TxnRequest { Compare = { Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) } };
+            var txn = new TxnRequest
+            {
+                Compare = { unchanged, Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) },
+            };
             if (upload is { } chunked) txn.Success.Add(Txn.Delete(_keys.Chunks(chunked)));
             if (!(await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
                 throw IsRunning("changed a snapshot");

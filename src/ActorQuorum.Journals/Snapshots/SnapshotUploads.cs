@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Journals;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.AkkaHosting.Persistence.Snapshots;
+namespace ActorQuorum.Journals.Snapshots;
 
 /// <summary>Writes the chunks of large snapshots, and deletes those of unfinished ones.</summary>
 /// <remarks>
@@ -29,8 +29,8 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     public async Task<long> WriteAsync(KeyName id, Guid upload, byte[] bytes, CancellationToken cancellationToken)
     {
         var (key, value) = (keys.Upload(id), new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue());
-        if ((await _reader.GetAsync(key, cancellationToken).ConfigureAwait(false)).Entry is { } unfinished)
-            await DiscardAsync(unfinished, cancellationToken).ConfigureAwait(false);
+        if ((await _reader.GetAsync(key, cancellationToken).AnyContext()).Entry is { } unfinished)
+            await DiscardAsync(unfinished, cancellationToken).AnyContext();
         var revision = 0L;
         for (var (number, rest) = (0, bytes.AsMemory()); !rest.IsEmpty; number++)
         {
@@ -40,7 +40,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
                 Compare = { Txn.ModifiedAt(key, revision) },
                 Success = { Txn.Put(key, value), Txn.Put(keys.Chunk(upload, number), Txn.Wrap(chunk)) },
             };
-            (var response, revision) = await store.CommitAsync(txn, cancellationToken).ConfigureAwait(false);
+            (var response, revision) = await store.CommitAsync(txn, cancellationToken).AnyContext();
             if (!response.Succeeded) throw Interrupted();
             rest = rest[chunk.Length..];
         }
@@ -52,7 +52,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     public async Task<byte[]?> ReadAsync(StoreReader loader, Guid upload, int sizeBytes, CancellationToken cancellationToken)
     {
         var (bytes, length) = (new byte[sizeBytes], 0);
-        await foreach (var page in loader.ReadPagesAsync(keys.Chunks(upload), 1, cancellationToken).ConfigureAwait(false))
+        await foreach (var page in loader.ReadPagesAsync(keys.Chunks(upload), 1, cancellationToken).AnyContext())
         {
             foreach (var chunk in page)
             {
@@ -69,9 +69,9 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     {
         try
         {
-            var (marker, _) = await _reader.GetAsync(keys.Upload(id), CancellationToken.None).ConfigureAwait(false);
+            var (marker, _) = await _reader.GetAsync(keys.Upload(id), CancellationToken.None).AnyContext();
             if (marker is not null && new PackedReader(marker).Id() == upload)
-                await DiscardAsync(marker, CancellationToken.None).ConfigureAwait(false);
+                await DiscardAsync(marker, CancellationToken.None).AnyContext();
         }
         catch (QuorumException)
         {
@@ -84,11 +84,11 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
     {
         HashSet<long> revisions = [];
         var pages = _reader.ReadPagesAsync(PersistenceKeys.WithPrefix(keys.Uploads), FirstPageMarkers, cancellationToken);
-        await foreach (var page in pages.ConfigureAwait(false))
+        await foreach (var page in pages.AnyContext())
         {
             foreach (var marker in page)
             {
-                if (_seenRevisions.Contains(marker.ModRevision)) await DiscardAsync(marker, cancellationToken).ConfigureAwait(false);
+                if (_seenRevisions.Contains(marker.ModRevision)) await DiscardAsync(marker, cancellationToken).AnyContext();
                 else revisions.Add(marker.ModRevision);
             }
         }
@@ -103,6 +103,6 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
             Compare = { Txn.ModifiedAt(marker.Key, marker.ModRevision) },
             Success = { Txn.Delete(marker.Key), Txn.Delete(keys.Chunks(new PackedReader(marker).Id())) },
         };
-        await store.CommitAsync(txn, cancellationToken).ConfigureAwait(false);
+        await store.CommitAsync(txn, cancellationToken).AnyContext();
     }
 }

@@ -1,9 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 
-namespace ActorQuorum.Journals.Slicing;
+namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
 /// Reads all index keys of a cluster, and deletes the entries of an erased id that no record leads to. It also renames the shared keys

@@ -1,0 +1,98 @@
+using System.Diagnostics.Metrics;
+using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Stores;
+using Akka;
+using Akka.Actor;
+using Akka.DependencyInjection;
+using Akka.Event;
+using Akka.Hosting;
+using Akka.Persistence.Query;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Projections;
+
+/// <summary>Runs a projection while its actor system lives, and reports its lag.</summary>
+internal sealed class HostedProjection(
+    string name, ProjectionQuery query, Func<ProjectionBatch, Task> handle, QuorumProjectionOptions options) : IAkkaHealthCheck
+{
+    public const string MeterName = "ActorQuorum.Projections";
+
+    /// <summary>The workers of a process that has crashed move after this time.</summary>
+    private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);
+
+    private volatile ProjectionProcess? _process;
+
+    public void Start(ActorSystem system)
+    {
+        var process = _process = new(CreatePlan(system), options.Workers, s_timeToLive);
+        var stop = new CancellationTokenSource();
+        var running = Task.Run(() => RunAsync(system, process, stop.Token));
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, $"quorum-projection-{name}", async () =>
+        {
+            await stop.CancelAsync().ConfigureAwait(false);
+            await running.ConfigureAwait(false);
+            return Done.Instance;
+        });
+        system.RegisterOnTermination(stop.Cancel);
+    }
+
+    public Task<HealthCheckResult> CheckHealthAsync(AkkaHealthCheckContext context, CancellationToken cancellationToken = default)
+    {
+        if (_process is not { } process) return Task.FromResult(HealthCheckResult.Degraded($"The projection '{name}' has not started."));
+        var lag = process.Lag;
+        var problem = process.Problem;
+        var status = problem is null ? HealthStatus.Healthy : HealthStatus.Degraded;
+        if (lag > options.MaxLag) status = context.Registration.FailureStatus;
+        var text = FormattableString.Invariant($"The projection '{name}' is {lag.TotalSeconds:0.#} s behind. {problem?.Message}").TrimEnd();
+        Dictionary<string, object> data = new() { ["lag-seconds"] = lag.TotalSeconds, ["workers"] = process.Workers };
+        return Task.FromResult(new HealthCheckResult(status, text, problem, data));
+    }
+
+    private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop)
+    {
+        using var meter = new Meter(new MeterOptions(MeterName) { Scope = system });
+        KeyValuePair<string, object?> tag = new("projection", name);
+        meter.CreateObservableGauge(
+            "actorquorum.projection.lag", () => new Measurement<double>(process.Lag.TotalSeconds, tag),
+            "s", "The age of the oldest event that a worker of this process has not handled.");
+        await process.RunAsync(stop).ConfigureAwait(false);
+    }
+
+    private ProjectionPlan CreatePlan(ActorSystem system)
+    {
+        var plugin = $"{PluginSettings.QuerySection}.{options.Journal}";
+        if (!system.Settings.Config.HasPath(plugin))
+            throw new InvalidOperationException($"'{name}' has no journal '{options.Journal}': call WithQuorumPersistence().");
+        var journal = system.ReadJournalFor<QuorumReadJournal>(plugin);
+        if (options.SkipUnreadable is { } skips) journal = journal.SkipUnreadable(skips);
+        var store = options.Store ?? QuorumSetup.GetStore(system);
+        var scopes = DependencyResolver.For(system).Resolver.GetService<IServiceScopeFactory>();
+        var log = Logging.GetLogger(system, MeterName);
+        return new(name, journal.Router, store, query.Tag, HandleAsync)
+        {
+            BatchSize = options.BatchSize,
+            ContinuesAfterRestore = options.ContinuesAfterRestore,
+            MaxBackoff = options.MaxBackoff,
+            Failed = (slices, error) =>
+                log.Warning(error, "The projection {0} has failed for the slices {1}, and will try again", name, slices),
+        };
+
+        async Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> found, StoreTransaction writes, CancellationToken stop)
+        {
+            List<EventEnvelope> events = [.. found.SelectMany(journal.ToEnvelopes)];
+            if (events.Count == 0) return;
+            var scope = scopes.CreateAsyncScope();
+            await using (scope.ConfigureAwait(false))
+            {
+                await handle(new()
+                {
+                    Events = events, Transaction = writes, Store = store, Services = scope.ServiceProvider, Slices = slices,
+                    CancellationToken = stop,
+                }).ConfigureAwait(false);
+            }
+        }
+    }
+}

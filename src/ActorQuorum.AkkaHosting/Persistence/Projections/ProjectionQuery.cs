@@ -1,0 +1,17 @@
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>Chooses the events of a projection.</summary>
+public sealed class ProjectionQuery
+{
+    private ProjectionQuery(string? tag) => Tag = tag;
+
+    /// <summary>All events of the journal.</summary>
+    public static ProjectionQuery AllEvents { get; } = new(tag: null);
+
+    internal string? Tag { get; }
+
+    /// <summary>Chooses the events that have a tag.</summary>
+    /// <param name="tag">The tag.</param>
+    /// <returns>The query.</returns>
+    public static ProjectionQuery ByTag(string tag) => new(tag ?? throw new ArgumentNullException(nameof(tag)));
+}

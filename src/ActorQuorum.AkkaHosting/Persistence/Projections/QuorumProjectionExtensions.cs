@@ -1,0 +1,46 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.AkkaHosting.Persistence.Projections;
+using ActorQuorum.StateMachine.Appends;
+using Akka.Hosting;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting;
+
+/// <summary>Adds projections of a journal to an actor system that Akka.Hosting creates.</summary>
+public static class QuorumProjectionExtensions
+{
+    /// <summary>Two projections with one name would each get a part of the events.</summary>
+    private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, HashSet<string>> s_names = [];
+
+    /// <summary>
+    /// Gives each event of a query to a handler, at least once. The processes that make this call share the work. The projection stores its
+    /// offsets, repeats a batch after an error, and reports its lag. Also call <c>WithQuorumPersistence</c>.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">1 to 64 letters, digits, dots, hyphens and underscores. A new name begins with the first event.</param>
+    /// <param name="query">The events.</param>
+    /// <param name="handle">Handles a batch. Its writes to <see cref="ProjectionBatch.Transaction"/> happen exactly once.</param>
+    /// <param name="configure">A callback that changes the settings, or null.</param>
+    /// <returns>The same builder.</returns>
+    /// <exception cref="ArgumentException">The name or a setting is invalid, or the name is in use.</exception>
+    public static AkkaConfigurationBuilder WithQuorumProjection(
+        this AkkaConfigurationBuilder builder, string name, ProjectionQuery query, Func<ProjectionBatch, Task> handle,
+        Action<QuorumProjectionOptions>? configure = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(query);
+        ArgumentNullException.ThrowIfNull(handle);
+        if (!PersistenceKeys.IsName(name))
+            throw new ArgumentException($"'{name}' is not a name for a projection: {PersistenceKeys.NameRule}.", nameof(name));
+        var options = new QuorumProjectionOptions();
+        configure?.Invoke(options);
+        if (options.FindProblem() is { } problem) throw new ArgumentException($"The projection '{name}': {problem}.", nameof(configure));
+        if (!s_names.GetOrCreateValue(builder).Add(name))
+            throw new ArgumentException($"The projection '{name}' is added twice.", nameof(name));
+        var projection = new HostedProjection(name, query, handle, options);
+        return builder
+            .WithHealthCheck($"quorum-projection-{name}", projection, HealthStatus.Unhealthy, ["akka", "quorum", "projection"])
+            .AddStartup((system, _) => projection.Start(system));
+    }
+}

@@ -1,0 +1,150 @@
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Cli.Commands.Journals;
+
+/// <summary><c>journal backup</c> and <c>restore</c>: all clusters of a journal in one command.</summary>
+internal static class JournalBackupCommands
+{
+    public static DocumentedCommand BuildBackup()
+    {
+        var folder = new Argument<string>("folder") { Description = "The new folder. It must not exist yet." };
+        var command = new DocumentedCommand(
+            "backup", "Saves and verifies a backup of each cluster of the journal, while the actors run.", "aq journal backup monday")
+        {
+            folder,
+        };
+        var options = new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true, HasSnapshots = true };
+        return options.Attach(command, (parsed, journal) => BackUpAsync(journal, parsed.GetRequiredValue(folder)));
+    }
+
+    public static DocumentedCommand BuildRestore()
+    {
+        var folder = new Argument<string>("folder") { Description = "A folder from `aq journal backup`." };
+        var nodes = new Argument<string[]>("nodes")
+        {
+            Description = "CLUSTER=FILE for each cluster to restore here: the configuration of its first node. "
+                + "If the nodes share that file, write CLUSTER/NODE=FILE.",
+            Arity = ArgumentArity.OneOrMore,
+        };
+        var isCopy = new Option<bool>("--copy") { Description = "Refuse all addresses of the original, as a drill should." };
+        var clusters = new ClusterOptions();
+        clusters.Clusters.Description = "The new endpoints of a cluster. You can repeat this option.";
+        var command = new DocumentedCommand(
+            "restore", "Creates the data directories of a journal's clusters from a backup. They form a journal of their own.",
+            "aq journal restore monday first=first.conf second=second.conf --copy",
+            "aq journal restore monday second/n1=second.conf --cluster first=10.1.0.1:2391 --cluster second=10.1.1.1:2391")
+        {
+            Details =
+            [
+                "With all clusters in one command, their endpoints come from the configurations. Otherwise they are the recorded ones, "
+                + "and each machine needs the same --cluster options to change them.",
+            ],
+        };
+        foreach (var argument in (Argument[])[folder, nodes]) command.Add(argument);
+        foreach (var option in (Option[])[clusters.Clusters, isCopy]) command.Add(option);
+        command.SetAction((parsed, _) => RestoreAsync(
+            parsed.GetRequiredValue(folder), parsed.GetRequiredValue(nodes), clusters.GetValue(parsed).Endpoints, parsed.GetValue(isCopy)));
+        return command;
+    }
+
+    /// <summary>The oldest cluster goes first. So no backup has a delete without the snapshot that came before it.</summary>
+    private static async Task BackUpAsync(OpenJournal journal, string folder)
+    {
+        NewFile.Check(folder);
+        List<JournalConnection> connections = [.. new[] { journal.Connection, journal.SnapshotConnection }.OfType<JournalConnection>()];
+        var views = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
+        var names = views[0].Parts.Select(part => part.Name).ToList();
+        if (Array.Exists(views, view => view.Map?.NextMove is not null || !view.Parts.Select(part => part.Name).SequenceEqual(names)))
+            throw Fail("adding a cluster has not finished for each key prefix. Run `aq journal grow` again");
+        var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(next => next.Router.Keys.Prefix), []);
+        try
+        {
+            WholeFile.CreateDirectory(folder, isPrivate: true);
+            foreach (var (_, name, recorded) in views[0].Parts.Select(part => part.Cluster))
+            {
+                var client = journal.Connection.Connect(name, recorded.Split(','));
+                await SnapshotDownload.SaveAsync(client.Session, BackupIndex.GetPath(folder, name), journal.Timeout, default);
+                index.Endpoints[name] = recorded.Length > 0 || views[0].Map is not null ? recorded : string.Join(',', journal.Endpoints);
+            }
+
+            foreach (var (connection, view) in connections.Zip(views))
+                if (await connection.Router.RequireAllAsync(CancellationToken.None) != view)
+                    throw Fail($"the journal's clusters have changed meanwhile. Delete {folder}, and run the command again");
+            index.Write(folder);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CommandFailedException(ExitCode.Failed, $"cannot write {folder}: {e.Message}", e);
+        }
+
+        if (journal.Format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteStrings("clusters", names)));
+        else Console.WriteLine($"Saved to {folder}: {string.Join(", ", names)}. The files have all keys, so keep them secret.");
+    }
+
+    private static async Task<int> RestoreAsync(string folder, string[] nodes, Dictionary<string, string[]> given, bool isCopy)
+    {
+        var index = BackupIndex.Read(folder);
+        OrderedDictionary<string, NodeOptions> targets = [];
+        foreach (var (name, options) in nodes.Select(LoadNode))
+            if (!targets.TryAdd(name, options))
+                throw Refuse($"cluster '{name}' is named twice. Restore one member, and add the others");
+        if (targets.Keys.Concat(given.Keys).FirstOrDefault(name => !index.Endpoints.ContainsKey(name)) is { } unknown)
+            throw Refuse($"the backup has no cluster '{unknown}', only {string.Join(", ", index.Endpoints.Keys)}");
+        if (targets.Values.DistinctBy(options => Path.GetFullPath(options.DataDirectory)).Count() < targets.Count)
+            throw Refuse("two clusters have the same data directory. Give each its own node.data-dir");
+        var endpoints = index.Endpoints.ToDictionary(cluster => cluster.Key, cluster => ChooseEndpoints(cluster.Key, cluster.Value));
+        RequireApart(index, endpoints, isCopy);
+        foreach (var name in targets.Keys) OfflineNode.Run(() => Verify(BackupIndex.GetPath(folder, name)));
+        foreach (var (name, options) in targets)
+        {
+            await ClusterRestore.RunAsync(index, BackupIndex.GetPath(folder, name), options, endpoints);
+            Console.WriteLine($"Restored {name} as the node {options.Name} in {Path.GetFullPath(options.DataDirectory)}.");
+        }
+
+        foreach (var (name, list) in endpoints)
+            Console.WriteLine($"Programs will look for {name} at {(list.Length > 0 ? list : "no address")}.");
+        Console.WriteLine("Start each node, and add the other members with `aq member add`. Then start the programs.");
+        return ExitCode.Ok;
+
+        string ChooseEndpoints(string name, string recorded)
+        {
+            if (given.TryGetValue(name, out var list)) return string.Join(',', list);
+            if (targets.Count < index.Endpoints.Count) return recorded;
+            return string.Join(',', targets[name].Members.Select(member => member.ClientAddress).Where(address => address.Length > 0));
+        }
+    }
+
+    private static int Verify(string path)
+    {
+        SnapshotSummary.ReadAndVerify(path);
+        return ExitCode.Ok;
+    }
+
+    private static void RequireApart(BackupIndex index, Dictionary<string, string> endpoints, bool isCopy)
+    {
+        var original = index.Endpoints.Values.SelectMany(Split).ToList();
+        foreach (var (name, list) in endpoints)
+        {
+            if (list.Length > JournalMap.MaxEndpointsLength)
+                throw Refuse($"cluster '{name}' has too many endpoints. Pass --cluster with fewer");
+            if (isCopy && Split(list).Intersect(original).FirstOrDefault() is { } shared)
+                throw Refuse($"the copy of cluster '{name}' would be at the original's {shared}. Pass --cluster {name}=ENDPOINTS");
+        }
+
+        static string[] Split(string list) => list.Split(',', StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    private static (string Cluster, NodeOptions Options) LoadNode(string text)
+    {
+        if (text.Split('=', 2) is not [var target, { Length: > 0 } file] || target.Split('/', 2) is not [var cluster, .. var node])
+            throw Refuse($"'{text}' is not CLUSTER=FILE, such as second=second.conf");
+        var configuration = new ConfigurationOptions();
+        var loader = new System.CommandLine.Command("node");
+        configuration.AddTo(loader);
+        return (cluster, configuration.Load(loader.Parse([$"--config={file}", .. node.Select(name => $"--name={name}")])));
+    }
+
+    private static CommandFailedException Fail(string problem) => new(ExitCode.Failed, $"{problem}.");
+
+    private static CommandFailedException Refuse(string problem) => new(ExitCode.Usage, $"{problem}. Nothing was changed.");
+}

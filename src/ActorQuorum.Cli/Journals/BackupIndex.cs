@@ -1,0 +1,65 @@
+using System.Text.Json;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Cli.Journals;
+
+/// <summary>The file that lists the backups of a journal's clusters. It is written last, so a folder without it is incomplete.</summary>
+/// <param name="Id">Tells this backup from all others.</param>
+/// <param name="KeyPrefixes">The journal, and perhaps its snapshot store.</param>
+/// <param name="Endpoints">The recorded endpoints of each cluster, by its name.</param>
+internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedDictionary<string, string> Endpoints)
+{
+    private const string FileName = "journal.json";
+    private const int Format = 1;
+    private const int MaxBytes = 1 << 20;
+
+    public static string GetPath(string folder, string cluster) => Path.Combine(folder, $"{cluster}.snap");
+
+    /// <exception cref="CommandFailedException">The folder has no readable index.</exception>
+    public static BackupIndex Read(string folder)
+    {
+        var path = Path.Combine(folder, FileName);
+        if (!File.Exists(path))
+            throw new CommandFailedException(ExitCode.Usage, $"{folder} has no {FileName}. Pass a complete folder of `aq journal backup`.");
+        try
+        {
+            if (new FileInfo(path).Length > MaxBytes) throw new FormatException("it is too large");
+            using var document = JsonDocument.Parse(File.ReadAllText(path));
+            var json = document.RootElement;
+            if (json.GetProperty("format").GetInt32() != Format) throw new FormatException("it has a newer format, so upgrade aq");
+            var clusters = json.GetProperty("clusters").EnumerateArray()
+                .Select(cluster => KeyValuePair.Create(ToName(cluster.GetProperty("name")), $"{cluster.GetProperty("endpoints")}"));
+            return new($"{json.GetProperty("id")}", [.. json.GetProperty("key_prefixes").EnumerateArray().Select(ToName)], new(clusters));
+        }
+        catch (Exception e)
+            when (e is JsonException or FormatException or KeyNotFoundException or InvalidOperationException or ArgumentException)
+        {
+            throw new CommandFailedException(ExitCode.Failed, $"{path} cannot be read: {e.Message.TrimEnd('.')}. Use another backup.", e);
+        }
+    }
+
+    public void Write(string folder)
+    {
+        using var file = new WholeFile(Path.Combine(folder, FileName));
+        using (var json = new Utf8JsonWriter(file.Stream, new() { Indented = true }))
+        {
+            json.WriteObject(() =>
+            {
+                json.WriteNumber("format", Format);
+                json.WriteString("id", Id);
+                json.WriteStrings("key_prefixes", KeyPrefixes);
+                json.WritePropertyName("clusters");
+                json.WriteObjects(Endpoints, cluster =>
+                {
+                    json.WriteString("name", cluster.Key);
+                    json.WriteString("endpoints", cluster.Value);
+                });
+            });
+        }
+
+        file.Commit(replaces: false);
+    }
+
+    private static string ToName(JsonElement value) =>
+        value.GetString() is { } name && PersistenceKeys.IsName(name) ? name : throw new FormatException($"{value} is not a name");
+}

@@ -1,0 +1,46 @@
+using System.CommandLine;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Cli.Journals;
+
+/// <summary>The clusters that the operator has named.</summary>
+/// <param name="Endpoints">The endpoints of each. They replace those in a journal's map.</param>
+/// <param name="TrustsMap">Whether the login may also go to the endpoints in a map.</param>
+internal sealed record NamedClusters(Dictionary<string, string[]> Endpoints, bool TrustsMap);
+
+/// <summary>The options that say where the further clusters of a journal are.</summary>
+internal sealed class ClusterOptions
+{
+    private readonly Option<bool> _trustsMap = new("--trust-map")
+    {
+        Description = "Also log in at the endpoints that a journal has recorded. Whoever may write the journal can change those.",
+    };
+
+    public Option<string[]> Clusters { get; } = new("--cluster")
+    {
+        Description = "Reach a cluster of a journal at these endpoints, and log in there. You can repeat this option.",
+        HelpName = "NAME=HOST:PORT,...",
+    };
+
+    public static string[] ParseEndpoints(string source, string text) =>
+        EndpointList.Parse(source, text, error => throw new CommandFailedException(ExitCode.Usage, error));
+
+    public void AddTo(System.CommandLine.Command command)
+    {
+        command.Add(Clusters);
+        command.Add(_trustsMap);
+    }
+
+    public NamedClusters GetValue(ParseResult parsed)
+    {
+        Dictionary<string, string[]> clusters = [];
+        foreach (var text in parsed.GetValue(Clusters) ?? [])
+        {
+            if (text.Split('=', 2) is not [var name, var list] || !PersistenceKeys.IsName(name))
+                throw new CommandFailedException(ExitCode.Usage, "--cluster needs a name and endpoints, such as second=10.0.1.1:2391.");
+            clusters[name] = ParseEndpoints("--cluster", list);
+        }
+
+        return new(clusters, parsed.GetValue(_trustsMap));
+    }
+}

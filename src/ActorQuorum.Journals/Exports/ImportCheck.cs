@@ -1,0 +1,123 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Exports;
+
+/// <summary>A line of an import's file cannot be stored. Nothing has been imported.</summary>
+#pragma warning disable CA1032, CA1064 // Only the command catches it.
+internal sealed class InvalidLineException(ExportItem item, string problem) : Exception(problem)
+#pragma warning restore CA1032, CA1064
+{
+    public ExportItem Item => item;
+}
+
+/// <summary>What a file and the journal have of one id.</summary>
+internal sealed class ImportedId(IdRecord stored)
+{
+    /// <summary>The highest stored sequence number. It rises during the import.</summary>
+    public long Head { get; set; } = stored.Head;
+
+    public int Writer { get; set; } = stored.Writer;
+
+    /// <summary>Whether the journal had no events of the id, or only those of an earlier run of this import.</summary>
+    public bool IsOwn => stored.Head == 0 || stored.ImportedTo == Highest;
+
+    public ExportedRecord? Record { get; set; }
+
+    public ExportedEvent? First { get; set; }
+
+    public long Last { get; set; }
+
+    public long Checksum { get; set; }
+
+    public bool HasGap { get; set; }
+
+    public List<long> Snapshots => field ??= [];
+
+    public long DeletedTo => Record?.Deleted.SequenceNr ?? 0;
+
+    public long Highest => Math.Max(Last, DeletedTo);
+
+    public bool IsEdited => Record is not null && Record.Checksum != Checksum;
+
+    /// <summary>A snapshot would hide the edits of earlier events. So an edited id keeps only the one that it cannot do without.</summary>
+    public bool Keeps(long snapshot) =>
+        !IsEdited || (DeletedTo > 0 && snapshot == Snapshots.Where(number => number >= DeletedTo).DefaultIfEmpty(-1).Min());
+}
+
+/// <summary>Compares a whole file with a journal, before an import stores anything.</summary>
+internal sealed class ImportCheck(ChainReader reader)
+{
+    public Dictionary<string, ImportedId> Ids { get; } = [];
+
+    /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
+    public async Task AddAsync(List<ExportItem> page, CancellationToken cancellationToken)
+    {
+        var unknown = page.Select(item => item.PersistenceId).Distinct().Where(id => !Ids.ContainsKey(id)).ToList();
+        var places = await Task.WhenAll(unknown.Select(id => reader.FindAsync(KeyName.Of(id), cancellationToken))).AnyContext();
+        foreach (var (id, place) in unknown.Zip(places))
+        {
+            if (place.Record.IsErasing)
+                throw new InvalidLineException(page.Find(item => item.PersistenceId == id)!, "is being erased. Finish that");
+            Ids[id] = new(place.Record);
+        }
+
+        foreach (var item in page) Add(item, Ids[item.PersistenceId]);
+        var known = page.OfType<ExportedEvent>().Where(next => next.Event.SequenceNr <= Ids[next.PersistenceId].Head);
+        var comparing = known.GroupBy(next => next.PersistenceId).Select(events => CompareAsync([.. events], cancellationToken));
+        await Task.WhenAll(comparing).AnyContext();
+    }
+
+    /// <exception cref="InvalidLineException">The file begins an id later than the journal ends it.</exception>
+    public void Finish()
+    {
+        foreach (var id in Ids.Values.Where(id => id.Head > 0))
+        {
+            var missingTo = id.First is { } first ? first.Event.SequenceNr - 1 : id.DeletedTo;
+            if (missingTo <= id.Head) continue;
+            throw new InvalidLineException(
+                (ExportItem?)id.First ?? id.Record!,
+                $"would leave a hole, because the journal ends at event {id.Head}. Import the earlier events too");
+        }
+    }
+
+    private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp
+        && left.HasSameDescription(right) && left.Payload.Bytes.AsSpan().SequenceEqual(right.Payload.Bytes);
+
+    private static void Add(ExportItem item, ImportedId id)
+    {
+        switch (item)
+        {
+            case ExportedEvent { Event.SequenceNr: var number } next:
+                const string Rule = "Keep the events of an id in their order, and each only once";
+                if (number <= id.Last) throw new InvalidLineException(item, $"follows event {id.Last}. {Rule}");
+                id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
+                id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
+                id.Last = number;
+                id.Checksum += next.Checksum;
+                break;
+            case ExportedSnapshot snapshot:
+                id.Snapshots.Add(snapshot.SequenceNr);
+                break;
+            case ExportedRecord record:
+                id.Record = record;
+                break;
+            case ExportedLoss loss:
+                throw new InvalidLineException(item, $"has lost events: {loss.Problem}. Add them, and remove this line");
+        }
+    }
+
+    private async Task CompareAsync(List<ExportedEvent> events, CancellationToken cancellationToken)
+    {
+        var wanted = events.ToDictionary(next => next.Event.SequenceNr);
+        var id = KeyName.Of(events[0].PersistenceId);
+        var pages = reader.ReadAsync(id, events[0].Event.SequenceNr, events[^1].Event.SequenceNr, cancellationToken);
+        await foreach (var stored in pages.SelectMany(page => page).AnyContext())
+        {
+            if (wanted.TryGetValue(stored.SequenceNr, out var own) && !AreEqual(stored, own.Event))
+                throw new InvalidLineException(own, "differs from the one in the journal. To replace its events, erase the id first");
+        }
+    }
+}

@@ -1,0 +1,178 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Exports;
+
+/// <summary>
+/// Reads all that the actors of a journal would recover, while they run. The events come first, in the order of their offsets. Then each
+/// id gets the events that it has stored since, its snapshots and its record. It holds each persistence id in memory.
+/// </summary>
+internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapshots)
+{
+    private const int IdsAtOnce = 16;
+    private const int MaxAttempts = 10;
+
+    private readonly ChainReader _reader = new(router, isUrgent: false);
+    private readonly Dictionary<string, Progress> _ids = [];
+
+    /// <summary>The ids whose recovery fails, so that it will fail after an import too.</summary>
+    public ConcurrentDictionary<string, string> Problems { get; } = [];
+
+    public async IAsyncEnumerable<ExportItem> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var queries = new SlicedQueries(router, IsLive: false);
+        await foreach (var page in queries.ByTagAsync(null, JournalPosition.Start, cancellationToken).AnyContext())
+        {
+            List<FoundEvent> events = [.. page];
+            var unseen = events.Select(found => found.PersistenceId).Distinct().Where(id => !_ids.ContainsKey(id)).ToList();
+            foreach (var id in unseen) _ids[id] = new();
+            await Task.WhenAll(unseen.Select(id => BeginAsync(id, _ids[id], cancellationToken))).AnyContext();
+            foreach (var found in events.Where(found => _ids[found.PersistenceId].Expects(found)))
+                yield return _ids[found.PersistenceId].Add(found);
+        }
+
+        await foreach (var page in queries.PersistenceIdsAsync(cancellationToken).AnyContext())
+            foreach (var id in page)
+                _ids.TryAdd(id, new());
+        await AddIdsWithoutEventsAsync().AnyContext();
+        foreach (var ids in _ids.Chunk(IdsAtOnce))
+        {
+            var reading = ids.Select(id => FinishAsync(id.Key, id.Value, cancellationToken).ToListAsync(cancellationToken).AsTask());
+            foreach (var item in (await Task.WhenAll(reading).AnyContext()).SelectMany(items => items)) yield return item;
+        }
+    }
+
+    public IAsyncEnumerable<ExportItem> ReadIdAsync(string persistenceId, CancellationToken cancellationToken) =>
+        FinishAsync(persistenceId, new(), cancellationToken);
+
+    private static QuorumException Fail(string persistenceId, QuorumException cause) =>
+        new(cause.Error, $"'{persistenceId}': {cause.Message}");
+
+    private async Task AddIdsWithoutEventsAsync()
+    {
+        var hashed = _ids.Keys.Select(KeyName.Of).Where(id => id.IsHashed).Select(id => new Bytes(id.Memory)).ToHashSet();
+        await foreach (var id in new SlicedBrowser(snapshots.Router).ListSnapshotIdsAsync().AnyContext())
+        {
+            if (id.Text is { } text) _ids.TryAdd(text, new());
+            else if (!hashed.Contains(new(id.Memory)))
+                Problems[Convert.ToHexStringLower(id.Span)] = "a long id has only snapshots, which lack its text. Export that id by itself";
+        }
+    }
+
+    /// <summary>A restored cluster can have events in its index that are no longer the id's.</summary>
+    private async Task BeginAsync(string persistenceId, Progress progress, CancellationToken cancellationToken)
+    {
+        var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
+        var chain = await _reader.FindChainAsync(place, 1, place.Record.Head, cancellationToken).AnyContext();
+        progress.Stretches = chain.Stretches.ConvertAll(next => (router.Current!.Map?.Find(next.Part.Name) ?? 0, next.First, next.Last));
+    }
+
+    private async Task<IdPlace> FindAsync(string persistenceId, CancellationToken cancellationToken)
+    {
+        var place = await _reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
+        if (place.Record.Head < place.Record.ImportedTo) throw Fail(persistenceId, RecordErrors.Importing(place.Record));
+        return place.Record.IsErasing ? throw Fail(persistenceId, RecordErrors.Erasing()) : place;
+    }
+
+    /// <summary>If the actor deletes events or snapshots during the reads, they begin again after the last exported event.</summary>
+    private async IAsyncEnumerable<ExportItem> FinishAsync(
+        string persistenceId, Progress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
+        for (var attempt = 1; ; attempt++)
+        {
+            var record = place.Record;
+            var isSameLife = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
+            var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
+            if ((!isSameLife && chain.Problem is null) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
+            await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())
+                foreach (var next in page)
+                    yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, next));
+            await foreach (var snapshot in ReadSnapshotsAsync(persistenceId, place, progress, cancellationToken).AnyContext())
+                yield return snapshot;
+
+            var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
+            var hasBegunAgain = later.Part == place.Part && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
+            if (hasBegunAgain || later.Record.Head < record.Head) throw Fail(persistenceId, RecordErrors.Changed());
+            var lacksSnapshot = record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo;
+            var isOvertaken = later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && later.Record != record);
+            place = later;
+            if (isOvertaken) continue;
+            if (Describe(persistenceId, record, chain, progress) is { } last) yield return last;
+            yield break;
+        }
+    }
+
+    private static EventChain After(EventChain chain, long sequenceNr) => chain with
+    {
+        Stretches = chain.Stretches.ConvertAll(next => next with { First = Math.Max(next.First, sequenceNr + 1) }),
+    };
+
+    private ExportItem? Describe(string persistenceId, IdRecord record, EventChain chain, Progress progress)
+    {
+        if (chain.Problem is { } problem)
+        {
+            if (progress.NewestSnapshot >= chain.LostTo)
+                return new ExportedRecord(persistenceId, new(chain.LostTo, Writer: 0), NeedsSnapshot: true, progress.Checksum);
+            return new ExportedLoss(persistenceId, Problems[persistenceId] = problem.Message);
+        }
+
+        if (record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo)
+            Problems[persistenceId] = RecordErrors.MissingSnapshot(record.DeletedTo).Message;
+
+        // Earlier releases delete without saying so in the record.
+        var missingTo = progress.First == 0 ? record.Head : progress.First - 1;
+        if (missingTo > record.DeletedTo)
+            return new ExportedRecord(persistenceId, new(missingTo, 0), progress.NewestSnapshot >= missingTo, progress.Checksum);
+        if (record.DeletedTo == 0 && progress.Snapshots.Count == 0) return null;
+        return new ExportedRecord(persistenceId, new(record.DeletedTo, record.DeletedWriter), record.NeedsSnapshot, progress.Checksum);
+    }
+
+    /// <summary>Leaves out those that are newer than the record, or were made from other events.</summary>
+    private async IAsyncEnumerable<ExportedSnapshot> ReadSnapshotsAsync(
+        string persistenceId, IdPlace place, Progress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var listed = await snapshots.Router.RunAsync(
+            view => snapshots.ListLightAsync(view, place.Id, SnapshotCriteria.All, cancellationToken), cancellationToken).AnyContext();
+        foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
+        {
+            if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(place, basis, cancellationToken).AnyContext()) continue;
+            if (await snapshots.Open(next.Part).ReadWholeAsync(place.Id, next, cancellationToken).AnyContext() is not { } whole) continue;
+            progress.Snapshots.Add(next.SequenceNr);
+            yield return new(persistenceId, next.SequenceNr, whole);
+        }
+    }
+
+    /// <summary>What has been exported of one id.</summary>
+    private sealed class Progress
+    {
+        public List<(int Cluster, long First, long Last)>? Stretches { get; set; }
+
+        public long First { get; private set; }
+
+        public EventMark Last { get; private set; }
+
+        public long Checksum { get; private set; }
+
+        public List<long> Snapshots => field ??= [];
+
+        public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
+
+        public bool Expects(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
+            && Stretches!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);
+
+        public ExportedEvent Add(FoundEvent found)
+        {
+            var exported = new ExportedEvent(found);
+            if (First == 0) First = found.Event.SequenceNr;
+            Last = new(found.Event.SequenceNr, found.Event.Writer);
+            Checksum += exported.Checksum;
+            return exported;
+        }
+    }
+}

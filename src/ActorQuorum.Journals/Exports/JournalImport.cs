@@ -1,0 +1,183 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Exports;
+
+/// <summary>
+/// Adds what a journal lacks of a file. It reads the file up to three times, and stores nothing until all of it is checked. A new id
+/// first gets a record that says how far it must reach, so its actor cannot recover from half an import.
+/// It holds each persistence id in memory.
+/// </summary>
+/// <param name="router">The journal.</param>
+/// <param name="snapshots">Its snapshot store.</param>
+/// <param name="read">Reads the file from its start.</param>
+internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapshots, Func<IEnumerable<ExportItem>> read)
+{
+    private const int PageItems = 500;
+    private const int PageBytes = 4 << 20;
+    private const int OverheadBytes = 500;
+    private const int IdsAtOnce = 64;
+
+    private readonly ChainReader _reader = new(router, isUrgent: false) { ToleratesHoles = true };
+
+    /// <summary>No actor has this mark. So one that has kept running cannot take edited events for its own.</summary>
+    private readonly int _writer = (int)(Scheduler.NewId() | 1);
+
+    private Dictionary<string, ImportedId> _ids = [];
+
+    /// <summary>The file's name in errors.</summary>
+    public string Source { get; init; } = "the file";
+
+    public long Imported { get; private set; }
+
+    /// <summary>The events that the journal has already, or has deleted.</summary>
+    public long Skipped { get; private set; }
+
+    public long Snapshots { get; private set; }
+
+    /// <summary>The ids that lack events at their start or between two lines, without a record that explains it.</summary>
+    public List<string> IncompleteIds { get; } = [];
+
+    /// <summary>The ids with snapshots whose events were edited in the file.</summary>
+    public IEnumerable<string> EditedIds => _ids.Where(id => id.Value.IsEdited && id.Value.Snapshots.Count > 0).Select(id => id.Key);
+
+    /// <exception cref="InvalidLineException">A line cannot be stored, so nothing was.</exception>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        var check = new ImportCheck(_reader);
+        var events = 0L;
+        foreach (var page in ReadPages())
+        {
+            await check.AddAsync(page, cancellationToken).AnyContext();
+            events += page.Count(item => item is ExportedEvent);
+        }
+
+        check.Finish();
+        _ids = check.Ids;
+        await new RecordMover(router).SettleAsync(cancellationToken).AnyContext();
+        foreach (var ids in _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).Chunk(IdsAtOnce))
+            await Task.WhenAll(ids.Select(id => BeginAsync(id.Key, id.Value, cancellationToken))).AnyContext();
+        IncompleteIds.AddRange(_ids.Where(id => IsIncomplete(id.Value)).Select(id => id.Key));
+
+        var writer = new SlicedWriter(router);
+        foreach (var page in ReadPages()) await WriteEventsAsync(writer, [.. page.OfType<ExportedEvent>()], cancellationToken).AnyContext();
+        if (Imported + Skipped != events) throw HasChanged();
+        foreach (var page in _ids.Values.Any(id => id.Snapshots.Count > 0) ? ReadPages() : [])
+        {
+            var ids = page.OfType<ExportedSnapshot>().GroupBy(next => next.PersistenceId);
+            Snapshots += (await Task.WhenAll(ids.Select(own => SaveAsync(own, cancellationToken))).AnyContext()).Sum();
+        }
+    }
+
+    private static bool IsIncomplete(ImportedId id) =>
+        id.HasGap || (id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head;
+
+    private QuorumException HasChanged() => new(QuorumError.Refused, $"{Source} has changed during the import. Run it again.");
+
+    private static long Measure(ExportItem item) => OverheadBytes + (3L * item.PersistenceId.Length) + item switch
+    {
+        ExportedEvent { Event: var next } => next.Payload.Bytes.Length + (3L * (next.Manifest.Length + next.Payload.Manifest.Length))
+            + next.Tags.Sum(tag => KeyName.MaxBytes + (3L * tag.Length)),
+        ExportedSnapshot snapshot => snapshot.Whole.Payload.Bytes.Length,
+        _ => 0,
+    };
+
+    private IEnumerable<List<ExportItem>> ReadPages()
+    {
+        List<ExportItem> page = [];
+        var sizeBytes = 0L;
+        foreach (var item in read())
+        {
+            page.Add(item);
+            sizeBytes += Measure(item);
+            if (page.Count < PageItems && sizeBytes < PageBytes) continue;
+            yield return page;
+            page = [];
+            sizeBytes = 0;
+        }
+
+        yield return page;
+    }
+
+    /// <summary>A cluster without records takes only the events and the snapshots.</summary>
+    private async Task BeginAsync(string persistenceId, ImportedId id, CancellationToken cancellationToken)
+    {
+        var name = KeyName.Of(persistenceId);
+        var record = new IdRecord(Head: id.DeletedTo, _writer) { ImportedTo = id.Highest }
+            .Delete(id.DeletedTo, id.Record?.Deleted.Writer ?? 0, id.Record?.NeedsSnapshot == true);
+        var arrival = new IdArrival(persistenceId, name, record, IsImport: true);
+        var result = await router.RunAsync(view => view.GetOwner(name).TryChangeAsync(arrival, cancellationToken), cancellationToken)
+            .AnyContext();
+        if (result == ChangeResult.Outdated)
+            throw new QuorumException(QuorumError.Refused, $"'{persistenceId}' has changed meanwhile. Stop its actor, and import again.");
+        if (result is null) return;
+        id.Head = record.Head;
+        id.Writer = _writer;
+    }
+
+    private async Task WriteEventsAsync(SlicedWriter writer, List<ExportedEvent> page, CancellationToken cancellationToken)
+    {
+        OrderedDictionary<RecordWrite, ExportedEvent> writes = [];
+        foreach (var next in page)
+        {
+            if (!_ids.TryGetValue(next.PersistenceId, out var id)) throw HasChanged();
+            if (next.Event.SequenceNr <= id.Head) continue;
+            var write = new RecordWrite(next.PersistenceId, id.Head, cancellationToken) { Writer = _writer, KnownWriter = id.Writer };
+            write.Add([next.Event], Measure(next));
+            writes.Add(write, next);
+            id.Head = next.Event.SequenceNr;
+            id.Writer = _writer;
+        }
+
+        await writer.WriteInOrderAsync(writes.Keys).AnyContext();
+        if (writes.Keys.FirstOrDefault(write => write.Task.IsFaulted) is { Task.Exception.InnerException: { } cause } failed)
+        {
+            var problem = failed.ConflictingHead is null ? cause.Message.TrimEnd('.') : "the id has changed meanwhile, so stop its actor";
+            var error = (cause as QuorumException)?.Error ?? QuorumError.Refused;
+            var remedy = error == QuorumError.TooLarge ? "Raise the nodes' limits.request-size, and run" : "Run";
+            throw new QuorumException(
+                error, $"{Source}, line {writes[failed].Line}: {problem}. Earlier events are imported. {remedy} the import again.", cause);
+        }
+
+        Imported += writes.Count;
+        Skipped += page.Count - writes.Count;
+    }
+
+    /// <summary>Returns the number of stored snapshots. An id with other events gets only those that its events confirm.</summary>
+    private async Task<int> SaveAsync(IEnumerable<ExportedSnapshot> own, CancellationToken cancellationToken)
+    {
+        var count = 0;
+        foreach (var (persistenceId, sequenceNr, whole) in own)
+        {
+            if (!_ids.TryGetValue(persistenceId, out var id)) throw HasChanged();
+            var name = KeyName.Of(persistenceId);
+            var place = await CheckAsync().AnyContext();
+            var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, place.Record.DeletedTo)
+                && await _reader.HasAsync(place, basis, cancellationToken).AnyContext();
+            var same = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
+            var stored = await snapshots.Router.RunAsync(
+                view => snapshots.ListLightAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
+            var isStored = stored.Exists(listed => listed.Manifest.Timestamp == whole.Timestamp);
+            if (isStored || !id.Keeps(sequenceNr) || !(id.IsOwn || isConfirmed)) continue;
+            var fitted = whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
+            if (id.IsEdited && fitted is { } mark) fitted = mark with { Writer = 0 };
+            var manifest = whole with { Basis = fitted, Journal = router.Keys.Prefix };
+            var saver = new SnapshotSaver(snapshots);
+            await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();
+            count++;
+
+            async Task<IdPlace> CheckAsync()
+            {
+                var found = await _reader.FindAsync(name, cancellationToken).AnyContext();
+                var record = found.Record;
+                var isSame = record.Writer == id.Writer || record.Writer == 0 || record.ImportedTo == id.Highest;
+                return isSame && record.Head >= id.Head && !record.IsErasing ? found : throw RecordErrors.Changed();
+            }
+        }
+
+        return count;
+    }
+}

@@ -1,0 +1,116 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Ids;
+
+/// <summary>
+/// Deletes the first events of an id. Its record says so first, and whether a snapshot replaces them. A former cluster records the same,
+/// so that a recovery notices if a restore of the owner has lost the delete, and with it the snapshot.
+/// </summary>
+/// <param name="router">The journal.</param>
+/// <param name="persistenceId">The persistence id.</param>
+/// <param name="actor">The actor that deletes, or null for a tool.</param>
+internal sealed class IdDeleter(JournalRouter router, string persistenceId, Incarnation? actor)
+{
+    private readonly KeyName _id = KeyName.Of(persistenceId);
+
+    /// <inheritdoc cref="EventDeleter.Limit"/>
+    public Task DeleteAsync(long to, Func<long, bool>? mayExceed, CancellationToken cancellationToken) => router.RunAsync(
+        async view =>
+        {
+            var place = actor is null
+                ? (await IdPlace.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext()).RequireNotErasing()
+                : await actor.RequireCurrentAsync(view, cancellationToken).AnyContext();
+            to = EventDeleter.Limit(to, place.Record.Head, mayExceed);
+            if (to <= 0) return true;
+            if (!place.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
+            {
+                await router.AgreeAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
+                throw new StaleRouteException();
+            }
+
+            await DeleteAsync(place, to, cancellationToken).AnyContext();
+            return true;
+        },
+        cancellationToken);
+
+    private async Task DeleteAsync(IdPlace place, long to, CancellationToken cancellationToken)
+    {
+        var snapshot = actor?.Snapshot is { } known && known.SequenceNr >= to ? known : null;
+        var step = new IdDelete(_id, place.Record.CreatedAt, to)
+        {
+            IsForOwner = true, Writer = actor?.FindBasis(to) is { } basis && basis.SequenceNr == to ? basis.Writer : 0,
+            NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(place.Part) == true,
+        };
+        if (snapshot is not null && !step.ChecksSnapshot) await RequireAsync(snapshot, cancellationToken).AnyContext();
+
+        var chain = await EventChain.FindAsync(router, place, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
+        var formers = chain.Stretches.FindAll(stretch => stretch.Part != place.View.GetOwner(_id));
+        var isRecorded = formers.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
+        foreach (var (part, record, _, last) in formers)
+        {
+            var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = true };
+            var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();
+            if (!hasRecord && !await TryNoteAsync(place.View, part, cancellationToken).AnyContext()) continue;
+            await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();
+        }
+
+        if (!place.IsAtOwner) return;
+        await DeleteInAsync(place.Part, step, isRecorded || to <= place.Record.DeletedTo, cancellationToken).AnyContext();
+        var release = new IdRelease(_id, place.Record.CreatedAt)
+        {
+            HasNoEarlierEvents = isRecorded && place.Record.Earlier?.Head <= to,
+
+            // The actor has deleted its last snapshot meanwhile, on purpose.
+            UnneededAt = snapshot is not null && actor!.Snapshot is null ? to : 0,
+        };
+        if (release.HasNoEarlierEvents || release.UnneededAt > 0) await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+    }
+
+    private async Task DeleteInAsync(JournalPart part, IdDelete step, bool isRecorded, CancellationToken cancellationToken)
+    {
+        var deleter = new EventDeleter(part.Other, router.Keys)
+        {
+            TrySendWithRecord = (batch, trim) =>
+            {
+                isRecorded = true;
+                return TrySendAsync(part, step with { Batch = batch, Trim = trim }, cancellationToken);
+            },
+        };
+        await deleter.DeleteAsync(_id, step.To, cancellationToken).AnyContext();
+        if (!isRecorded) await TrySendAsync(part, step, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Returns false if the cluster has no records.</summary>
+    private async Task<bool> TrySendAsync(JournalPart part, IdDelete step, CancellationToken cancellationToken)
+    {
+        var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
+        if (result == ChangeResult.Outdated) throw RecordErrors.Changed();
+        if (result != ChangeResult.NoSnapshot) return result is not null;
+        if (actor!.Snapshot is { } known && known.IsIn(part)) throw RecordErrors.LostSnapshot(known.SequenceNr);
+        throw new StaleRouteException();
+    }
+
+    /// <summary>The actor may have deleted or replaced the snapshot since this delete began.</summary>
+    private async Task RequireAsync(KnownSnapshot snapshot, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await snapshot.RequireAsync(_id, cancellationToken).AnyContext();
+        }
+        catch (QuorumException) when (actor!.Snapshot != snapshot)
+        {
+            throw new StaleRouteException();
+        }
+    }
+
+    /// <summary>Returns false if the cluster has nothing to delete.</summary>
+    private async Task<bool> TryNoteAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
+    {
+        var oldest = await new StoreReader(former.Other).FindFirstAsync(router.Keys.Records(_id, 0), cancellationToken).AnyContext();
+        if (oldest is not null) await DeleteNotes.WriteAsync(view, former, _id, cancellationToken).AnyContext();
+        return oldest is not null;
+    }
+}

@@ -1,0 +1,101 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Ids;
+
+/// <summary>Reads the events of an actor after its snapshot. It fails unless both together give a state that the id really had.</summary>
+internal sealed class IdRecovery
+{
+    private readonly ChainReader _reader;
+    private readonly IdPlace _place;
+    private readonly Incarnation _actor;
+
+    /// <summary>The snapshot's last event, if the replay must still compare it.</summary>
+    private EventMark? _unchecked;
+
+    private IdRecovery(ChainReader reader, IdPlace place, Incarnation actor)
+    {
+        _reader = reader;
+        _place = place;
+        _actor = actor;
+    }
+
+    public long Head => _place.Record.Head;
+
+    /// <summary>Reads the record. The actor must have loaded its snapshot.</summary>
+    public static async Task<IdRecovery> BeginAsync(JournalRouter router, Incarnation actor, CancellationToken cancellationToken)
+    {
+        var reader = new ChainReader(router, isUrgent: true);
+        var place = (await reader.FindAsync(KeyName.Of(actor.PersistenceId), cancellationToken).AnyContext()).RequireNotErasing();
+        var recovery = new IdRecovery(reader, place, actor);
+        await recovery.CheckSnapshotAsync(cancellationToken).AnyContext();
+        return recovery.Begin(router);
+    }
+
+    /// <summary>Returns the events between two inclusive bounds. The last step can still fail.</summary>
+    public async IAsyncEnumerable<List<StoredEvent>> ReplayAsync(
+        long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var record = _place.Record;
+        var start = Math.Max(Math.Min(from, _unchecked?.SequenceNr ?? from), record.DeletedTo + 1);
+        var last = new EventMark(start - 1, Writer: 0);
+        var lacksStart = false;
+        var hasGap = false;
+        await foreach (var page in _reader.ReadAsync(_place, start, to, cancellationToken).AnyContext())
+        {
+            foreach (var next in page)
+            {
+                if (_unchecked?.Contradicts(next) == true) throw RecordErrors.ForeignSnapshot(_unchecked.Value.SequenceNr);
+                lacksStart |= last.SequenceNr < start && next.SequenceNr > start;
+                hasGap |= next.SequenceNr != last.SequenceNr + 1;
+                last = new(next.SequenceNr, next.Writer);
+            }
+
+            page.RemoveAll(next => next.SequenceNr < from);
+            yield return page;
+        }
+
+        if (start > to) yield break;
+
+        // Events without a gap that end with the record's writer are its events. Any others may have changed during the reads.
+        var isProven = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == 0 || record.Writer == last.Writer);
+        if (!isProven && await _reader.HasChangedAsync(_place, cancellationToken).AnyContext()) throw RecordErrors.Changed();
+        if (lacksStart || last.SequenceNr < start) await CheckNotesAsync(start, cancellationToken).AnyContext();
+        _actor.OnReplayed(last);
+    }
+
+    /// <inheritdoc cref="ChainReader.FindOffsetAsync"/>
+    public Task<long?> FindOffsetAsync(long sequenceNr) => _reader.FindOffsetAsync(_place, sequenceNr);
+
+    private IdRecovery Begin(JournalRouter router)
+    {
+        _actor.OnRecovering(router, _place.Record);
+        if (_actor.Snapshot?.Basis is { } basis) _actor.OnReplayed(basis);
+        return this;
+    }
+
+    private async Task CheckSnapshotAsync(CancellationToken cancellationToken)
+    {
+        var record = _place.Record;
+        var snapshot = _actor.Snapshot;
+        if (record.Head < record.ImportedTo) throw RecordErrors.Importing(record);
+        if (record.NeedsSnapshot && _actor.HasSoughtSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo)
+            throw RecordErrors.MissingSnapshot(record.DeletedTo);
+        if (snapshot?.Basis is not { } basis) return;
+
+        // A replay that follows anyway reads the event without a further request.
+        if (basis.IsIn(record) is null && snapshot.SequenceNr < record.Head) _unchecked = basis;
+        else if (!await _reader.HasAsync(_place, basis, cancellationToken).AnyContext())
+            throw RecordErrors.ForeignSnapshot(snapshot.SequenceNr);
+    }
+
+    /// <summary>An earlier release deletes events without saying so in the record.</summary>
+    private async Task CheckNotesAsync(long start, CancellationToken cancellationToken)
+    {
+        var chain = await _reader.FindChainAsync(_place, start, start, cancellationToken).AnyContext();
+        if (chain.Stretches is not [var oldest] || oldest.Part.Name == _place.View.GetOwner(_place.Id).Name) return;
+        if (await DeleteNotes.FindLossAsync(_place.View, _place.Id, cancellationToken).AnyContext() is { } loss) throw loss;
+    }
+}

@@ -1,0 +1,76 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Ids;
+
+/// <summary>
+/// What the state of one running actor builds on, from its recovery until it stops. Each write, snapshot and delete is checked against
+/// that. So an actor that outlives an erasure or a restore cannot mix its state with the stored one. Any thread can use this class.
+/// </summary>
+internal sealed class Incarnation(string persistenceId)
+{
+    private volatile Tip _tip = new(Head: 0, Writer: 0);
+    private volatile int _ownWriter;
+    private EventMark _recovered;
+
+    public string PersistenceId => persistenceId;
+
+    /// <summary>Null until the actor has begun to recover from a journal in a quorum.</summary>
+    public JournalRouter? Journal { get; private set; }
+
+    /// <summary>Whether the actor has asked for its latest snapshot, so that it would have got any.</summary>
+    public bool HasSoughtSnapshot { get; set; }
+
+    /// <summary>The snapshot that the actor has loaded or saved last, unless it has deleted it.</summary>
+    public KnownSnapshot? Snapshot { get; set; }
+
+    public long Head => _tip.Head;
+
+    public void OnRecovering(JournalRouter journal, IdRecord record)
+    {
+        _tip = new(record.Head, record.Writer);
+        _recovered = new(record.Head, Writer: 0);
+        Journal = journal;
+    }
+
+    /// <summary>The recovery has found out who has written the last event.</summary>
+    public void OnReplayed(EventMark last)
+    {
+        if (last.SequenceNr == _recovered.SequenceNr) _recovered = last;
+    }
+
+    /// <summary>Stores a record, unless another writer has followed this actor. Its previous write must have completed.</summary>
+    public async Task WriteAsync(SlicedWriter writer, RecordWrite write)
+    {
+        write.KnownWriter = _tip.Writer;
+        _ownWriter = write.Writer;
+        await writer.WriteAsync(write).AnyContext();
+        _tip = new(write.LastSequenceNr, write.Writer);
+    }
+
+    /// <summary>Returns the last stored event in the state of a sequence number. A rejected write uses up numbers.</summary>
+    public EventMark FindBasis(long sequenceNr)
+    {
+        var head = Math.Min(sequenceNr, _tip.Head);
+        if (head > _recovered.SequenceNr) return new(head, _ownWriter);
+        return head == _recovered.SequenceNr ? _recovered : new(head, Writer: 0);
+    }
+
+    /// <summary>Reads the record, and throws unless the stored events are still those of this actor.</summary>
+    public async Task<IdPlace> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken)
+    {
+        // A write of the actor can complete during the read.
+        var known = _tip;
+        var id = KeyName.Of(persistenceId);
+        var place = await (view is null
+            ? IdPlace.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
+            : IdPlace.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
+        var stored = place.Record;
+        var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
+        return isOwn && stored.Head >= known.Head && !stored.IsErasing ? place : throw RecordErrors.Unexpected(stored, known.Head);
+    }
+
+    private sealed record Tip(long Head, int Writer);
+}

@@ -1,0 +1,35 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Ids;
+
+/// <summary>A snapshot that an actor relies on.</summary>
+/// <param name="Router">The snapshot store.</param>
+/// <param name="Cluster">The number of the cluster that has it.</param>
+/// <param name="SequenceNr">Its sequence number.</param>
+/// <param name="Timestamp">The time in its metadata.</param>
+/// <param name="CreatedAt">The revision that has created its key.</param>
+/// <param name="Basis">Its last event, if that is known.</param>
+internal sealed record KnownSnapshot(
+    JournalRouter Router, int Cluster, long SequenceNr, DateTime Timestamp, long CreatedAt, EventMark? Basis)
+{
+    public JournalPart Part => Router.Current!.Parts[Cluster];
+
+    public bool IsIn(JournalPart part) => part.Keys.Prefix == Router.Keys.Prefix && part.Name == Part.Name;
+
+    /// <summary>Throws if the snapshot is gone.</summary>
+    public async Task RequireAsync(KeyName id, CancellationToken cancellationToken)
+    {
+        var request = new RangeRequest { Key = Router.Keys.Snapshot(id, SequenceNr), KeysOnly = true };
+        var found = await Router.RunAsync(
+            async view =>
+            {
+                var reads = await ConfirmedReads.OpenAsync(Router, view, view.Parts[Cluster], false, cancellationToken).AnyContext();
+                return (await reads.Reader.RangeAsync(request, cancellationToken).AnyContext()).Response;
+            },
+            cancellationToken).AnyContext();
+        if (found.Kvs.FirstOrDefault()?.CreateRevision != CreatedAt) throw RecordErrors.LostSnapshot(SequenceNr);
+    }
+}

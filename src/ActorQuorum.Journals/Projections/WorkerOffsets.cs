@@ -1,0 +1,135 @@
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// The stored offsets of one worker of a projection. The keys of a projection together have each slice once. A key is named after its
+/// first slice, and lists the positions of its slices. A worker begins by making one key of exactly its own slices. That write fences each
+/// worker that had any of them, whatever the number of workers was.
+/// </summary>
+internal sealed class WorkerOffsets
+{
+    /// <summary>A transaction can have 128 conditions.</summary>
+    private const int KeysPerStep = 100;
+
+    private readonly QuorumStore _store;
+    private readonly string _key;
+    private long _revision;
+
+    private WorkerOffsets(QuorumStore store, string key, long revision, List<JournalPosition> positions)
+    {
+        _store = store;
+        _key = key;
+        _revision = revision;
+        Positions = positions;
+    }
+
+    /// <summary>In the order of their slices. There are several until the slices of former workers have drawn level.</summary>
+    public List<JournalPosition> Positions { get; private set; }
+
+    /// <summary>The latest position from which a query returns all unhandled events.</summary>
+    public JournalPosition Start => new(
+        new(Positions[0].Slices.First, Positions[^1].Slices.Last), Positions.Min(position => position.PassedMoves),
+        [.. GetClusters(Positions).Select(cluster => Positions.Min(position => position.GetOffset(cluster)))]);
+
+    public static async Task<WorkerOffsets> ClaimAsync(
+        QuorumStore store, string prefix, SliceRange slices, CancellationToken cancellationToken)
+    {
+        var pauses = Backoff.Quick();
+        while (true)
+        {
+            var range = StoreRange.StartingWith(prefix);
+            var page = await store.RangeAsync(range, SliceRange.Count, cancellationToken: cancellationToken).AnyContext();
+            var stored = page.Entries.Select(entry => (entry.Key, entry.ModRevision, Positions: Parse(entry))).ToList();
+            if (stored.Count == 0) stored.Add((GetKey(prefix, 0), 0, [JournalPosition.Start]));
+            RequireAllSlices(prefix, [.. stored.SelectMany(key => key.Positions)]);
+            var taken = stored.Where(key => Cut(key.Positions, slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
+            List<JournalPosition> all = [.. taken.SelectMany(key => key.Positions)];
+            var own = Cut(all, slices.First, slices.Last);
+            var parts = new[] { Cut(all, 0, slices.First - 1), own, Cut(all, slices.Last + 1, SliceRange.Count) }
+                .Where(part => part.Count > 0).ToDictionary(part => (Bytes)GetKey(prefix, part[0].Slices.First));
+
+            var transaction = new StoreTransaction();
+            foreach (var key in taken) transaction.WhenUnchanged(key.Key, key.ModRevision);
+            foreach (var key in taken.Where(key => !parts.ContainsKey(key.Key))) transaction.Delete(key.Key);
+            foreach (var (key, positions) in parts) transaction.Put(key, string.Join(' ', positions));
+            var (isStored, revision) = await store.CommitAsync(transaction, cancellationToken).AnyContext();
+            if (isStored && own[^1].Slices.Last == slices.Last) return new(store, GetKey(prefix, slices.First), revision, own);
+            if (!isStored) await Task.Delay(pauses.Next(), Scheduler.Time, cancellationToken).AnyContext();
+        }
+    }
+
+    public bool HasHandled(FoundEvent found)
+    {
+        if (Positions.Count == 1) return false;
+        var slice = SliceRange.GetSlice(found.PersistenceId);
+        return found.Offset <= Positions.Find(position => position.Slices.Contains(slice))!.GetOffset(found.Cluster);
+    }
+
+    /// <summary>Returns the positions after all events up to a position of the query.</summary>
+    public List<JournalPosition> Advance(JournalPosition reached) => Positions.ConvertAll(position => position with
+    {
+        PassedMoves = Math.Max(position.PassedMoves, reached.PassedMoves),
+        Offsets = [.. GetClusters([position, reached]).Select(next => Math.Max(position.GetOffset(next), reached.GetOffset(next)))],
+    });
+
+    /// <summary>Stores positions together with the handler's writes. Returns false if one of the handler's conditions is false.</summary>
+    /// <exception cref="WorkerReplacedException">Another worker has claimed some of the slices.</exception>
+    public async Task<bool> TryCommitAsync(StoreTransaction writes, List<JournalPosition> positions, CancellationToken cancellationToken)
+    {
+        positions = Merge(positions);
+        writes.WhenUnchanged(_key, _revision).Put(_key, string.Join(' ', positions));
+        var (isStored, revision) = await _store.CommitAsync(writes, cancellationToken).AnyContext();
+        if (!isStored)
+        {
+            var entry = await _store.GetAsync(_key, cancellationToken: cancellationToken).AnyContext();
+            return entry?.ModRevision == _revision ? false : throw new WorkerReplacedException();
+        }
+
+        _revision = revision;
+        Positions = positions;
+        return true;
+    }
+
+    private static IEnumerable<int> GetClusters(List<JournalPosition> positions) =>
+        Enumerable.Range(0, positions.Max(position => position.Offsets.Length));
+
+    private static string GetKey(string prefix, int slice) => FormattableString.Invariant($"{prefix}{slice:0000}");
+
+    private static List<JournalPosition> Parse(StoreEntry entry) =>
+    [
+        .. entry.Value.ToString().Split(' ', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(text =>
+            JournalPosition.Parse(text) ?? throw new InvalidDataException($"The key '{entry.Key}' has no offset. Repair it.")),
+    ];
+
+    private static void RequireAllSlices(string prefix, List<JournalPosition> positions)
+    {
+        var starts = positions.Select(position => position.Slices.First).Append(SliceRange.Count);
+        if (starts.SequenceEqual(positions.Select(position => position.Slices.Last + 1).Prepend(0))) return;
+        throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. To begin again, delete them all.");
+    }
+
+    private static List<JournalPosition> Cut(List<JournalPosition> positions, int first, int last) =>
+    [
+        .. positions.Where(position => position.Slices.Last >= first && position.Slices.First <= last).Select(position =>
+            position with { Slices = new(Math.Max(first, position.Slices.First), Math.Min(last, position.Slices.Last)) }),
+    ];
+
+    private static List<JournalPosition> Merge(List<JournalPosition> positions)
+    {
+        List<JournalPosition> merged = [];
+        foreach (var next in positions)
+        {
+            if (merged is [.., var last] && GetClusters([last, next]).All(cluster => last.GetOffset(cluster) == next.GetOffset(cluster)))
+                merged[^1] = new(new(last.Slices.First, next.Slices.Last), Math.Min(last.PassedMoves, next.PassedMoves), last.Offsets);
+            else merged.Add(next);
+        }
+
+        return merged;
+    }
+}
+
+#pragma warning disable CA1032, CA1064 // Only the worker catches it.
+internal sealed class WorkerReplacedException() : Exception("Another worker has taken over some of the slices.");
+#pragma warning restore CA1032, CA1064

@@ -1,0 +1,107 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Snapshots;
+
+/// <summary>Finds the snapshots of an id: in the cluster that has its slice, and in the earlier ones that its record names.</summary>
+/// <param name="router">The snapshot store.</param>
+/// <param name="chunkBytes">A larger snapshot is split.</param>
+/// <param name="getJournal">Returns the journal with a key prefix.</param>
+internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func<string, JournalRouter> getJournal)
+{
+    private const int MaxLoadAttempts = 3;
+
+    private readonly ConcurrentDictionary<JournalPart, StoredSnapshots> _parts = [];
+
+    public JournalRouter Router => router;
+
+    public JournalRouter GetJournal(string keyPrefix) => keyPrefix == router.Keys.Prefix ? router : getJournal(keyPrefix);
+
+    public StoredSnapshots Open(JournalPart part) => _parts.GetOrAdd(part, static (part, chunkBytes) => new(part, chunkBytes), chunkBytes);
+
+    /// <summary>Returns the match from the newest cluster that has one, and tells the actor's incarnation.</summary>
+    public Task<(KnownSnapshot Snapshot, Payload Payload)?> LoadAsync(
+        Incarnation actor, SnapshotCriteria criteria, CancellationToken cancellationToken) => router.RunAsync(
+        async view =>
+        {
+            var found = await LoadAsync(view, actor.PersistenceId, criteria, cancellationToken).AnyContext();
+            actor.Snapshot = found?.Snapshot;
+            actor.HasSoughtSnapshot = criteria == SnapshotCriteria.All;
+            return found;
+        },
+        cancellationToken);
+
+    /// <summary>Returns the matching snapshots, those of the newest cluster first.</summary>
+    public async IAsyncEnumerable<ListedSnapshot> ListAsync(
+        JournalView view, KeyName id, SnapshotCriteria criteria, bool isUrgent,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var chain = view.GetChain(id);
+        var clusters = -1L;
+        foreach (var part in chain)
+        {
+            if ((clusters & (1L << view.Parts.IndexOf(part))) == 0) continue;
+            var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
+            await foreach (var listed in Open(part).ListAsync(reads.Reader, id, criteria, cancellationToken).AnyContext())
+                yield return listed;
+            if (clusters == -1 && part != chain[^1] && reads.IsSettled(id))
+                clusters = (await reads.ReadRecordAsync(id, cancellationToken).AnyContext()).SnapshotClusters;
+        }
+    }
+
+    /// <summary>Does the same without the payloads, so that all fit into memory.</summary>
+    public async Task<List<ListedSnapshot>> ListLightAsync(
+        JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
+    {
+        List<ListedSnapshot> found = [];
+        await foreach (var listed in ListAsync(view, id, criteria, isUrgent: false, cancellationToken).AnyContext())
+            found.Add(listed with { Manifest = listed.Manifest with { Payload = default } });
+        return found;
+    }
+
+    /// <inheritdoc cref="SnapshotUploads.SweepAsync"/>
+    public async Task SweepAsync(CancellationToken cancellationToken)
+    {
+        var view = await router.GetViewAsync(cancellationToken).AnyContext();
+        await Task.WhenAll(view.Parts.Select(part => Open(part).Uploads.SweepAsync(cancellationToken))).AnyContext();
+    }
+
+    private async Task<(KnownSnapshot Snapshot, Payload Payload)?> LoadAsync(
+        JournalView view, string persistenceId, SnapshotCriteria criteria, CancellationToken cancellationToken)
+    {
+        var id = KeyName.Of(persistenceId);
+        for (var attempt = 1; ; attempt++)
+        {
+            if (await FindAsync(view, id, criteria, cancellationToken).AnyContext() is not var (part, sequenceNr, createdAt, _, manifest))
+                return null;
+            if (await Open(part).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
+                return (new(router, view.Parts.IndexOf(part), sequenceNr, manifest.Timestamp, createdAt, manifest.Basis), payload);
+            if (attempt < MaxLoadAttempts) continue;
+            throw new InvalidDataException(
+                $"Snapshot {sequenceNr} of '{persistenceId}' is incomplete: delete it, or restore it from a backup.");
+        }
+    }
+
+    /// <summary>
+    /// A snapshot beside its record is erased and restored together with it. Any other one can be left from other events. It is passed
+    /// over then. If the journal has no events at all, it may have moved, so its own recovery must decide.
+    /// </summary>
+    private async Task<ListedSnapshot?> FindAsync(
+        JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
+    {
+        await foreach (var listed in ListAsync(view, id, criteria, isUrgent: true, cancellationToken).AnyContext())
+        {
+            var isBesideRecord = listed.Manifest.Journal == router.Keys.Prefix && listed.Part == view.GetOwner(id);
+            if (isBesideRecord || listed.Manifest.Basis is not { } basis) return listed;
+            var reader = new ChainReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
+            var place = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
+            if (place.Record.Head == 0 || await reader.HasAsync(place, basis, cancellationToken).AnyContext()) return listed;
+        }
+
+        return null;
+    }
+}

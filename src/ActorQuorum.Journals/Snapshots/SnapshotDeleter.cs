@@ -1,0 +1,84 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Snapshots;
+
+/// <summary>
+/// Deletes snapshots. An actor that keeps a newer one relies on it, so that one must still exist. An actor that deletes its last one does
+/// so on purpose, and the id's record then no longer asks for a snapshot.
+/// </summary>
+/// <param name="snapshots">The snapshot store.</param>
+/// <param name="persistenceId">The persistence id.</param>
+/// <param name="actor">The actor that deletes, or null for a tool.</param>
+internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persistenceId, Incarnation? actor)
+{
+    private readonly JournalRouter _router = snapshots.Router;
+    private readonly KeyName _id = KeyName.Of(persistenceId);
+
+    public Task DeleteAsync(SnapshotCriteria criteria, CancellationToken cancellationToken) => _router.RunAsync(
+        async view =>
+        {
+            var doomed = await snapshots.ListLightAsync(view, _id, criteria, cancellationToken).AnyContext();
+            var kept = actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
+            if (kept is null && doomed.Count > 0 && actor?.Journal is not null)
+                await actor.RequireCurrentAsync(view: null, cancellationToken).AnyContext();
+            if (kept is null) actor?.Snapshot = null;
+            if (kept is null) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
+
+            // The oldest cluster goes first, so that an interruption uncovers no older snapshot.
+            foreach (var cluster in doomed.GroupBy(listed => listed.Part).Reverse())
+                await DeleteInAsync(view, cluster.Key, cluster, kept, cancellationToken).AnyContext();
+
+            // A delete of events may have relied on these snapshots meanwhile.
+            if (kept is null) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
+            return true;
+        },
+        cancellationToken);
+
+    private async Task DeleteInAsync(
+        JournalView view, JournalPart part, IEnumerable<ListedSnapshot> doomed, KnownSnapshot? kept, CancellationToken cancellationToken)
+    {
+        var owner = view.GetOwner(_id);
+        var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
+        var condition = kept?.IsIn(part) == true ? Txn.CreatedAt(part.Keys.Snapshot(_id, kept.SequenceNr), kept.CreatedAt) : null;
+        if (kept is not null && condition is null) await kept.RequireAsync(_id, cancellationToken).AnyContext();
+        if (part != owner && !isSettled) await DeleteNotes.WriteAsync(view, part, _id, cancellationToken).AnyContext();
+        foreach (var listed in doomed)
+        {
+            var isDeleted = await snapshots.Open(part).TryDeleteAsync(_id, listed, condition, cancellationToken).AnyContext();
+            if (!isDeleted && kept is not null) await kept.RequireAsync(_id, cancellationToken).AnyContext();
+        }
+
+        if (part == owner || !isSettled) return;
+        var place = await IdPlace.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
+        var reads = await ConfirmedReads.OpenAsync(_router, view, part, isUrgent: false, cancellationToken).AnyContext();
+        if (await reads.Reader.FindFirstAsync(part.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
+        var release = new IdRelease(_id, place.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
+        await owner.TryChangeAsync(release, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Tells the record if the snapshots that replace its deleted events all go.</summary>
+    private async Task ReleaseAsync(
+        JournalView view, List<ListedSnapshot> doomed, SnapshotCriteria criteria, CancellationToken cancellationToken)
+    {
+        if (doomed.MaxBy(listed => listed.SequenceNr) is not { } newest) return;
+        var journal = actor?.Journal ?? (newest.Manifest.Basis is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
+        var place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+        var deletedTo = place.Record.DeletedTo;
+        if (!place.Record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
+        var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
+        var replacements = await snapshots.ListLightAsync(view, _id, replacing, cancellationToken).AnyContext();
+        if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
+        if (!place.IsAtOwner)
+        {
+            await new RecordMover(journal).SettleSliceAsync(_id, cancellationToken).AnyContext();
+            place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+        }
+
+        var release = new IdRelease(_id, place.Record.CreatedAt) { UnneededAt = deletedTo };
+        if (place.IsAtOwner) await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+    }
+}

@@ -1,0 +1,109 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Snapshots;
+
+/// <summary>A snapshot as one cluster lists it. The payload of a large one has no bytes.</summary>
+internal sealed record ListedSnapshot(JournalPart Part, long SequenceNr, long CreatedAt, long ModifiedAt, SnapshotManifest Manifest);
+
+/// <summary>Saves, finds and deletes serialized snapshots in one cluster. A snapshot exists exactly while its manifest does.</summary>
+internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
+{
+    private readonly PersistenceKeys _keys = part.Keys;
+
+    public SnapshotUploads Uploads { get; } = new(part.Other, part.Keys, chunkBytes);
+
+    /// <summary>Returns the revision that has created the snapshot's key, or null if a condition is false.</summary>
+    public async Task<long?> TrySaveAsync(
+        KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, CancellationToken cancellationToken)
+    {
+        var bytes = whole.Payload.Bytes;
+        var txn = new TxnRequest { Compare = { conditions } };
+        if (bytes.Length <= Uploads.ChunkBytes) return await TryPublishAsync(txn, id, sequenceNr, whole, cancellationToken).AnyContext();
+        var upload = new Guid([.. BitConverter.GetBytes(Scheduler.NewId()), .. BitConverter.GetBytes(Scheduler.NewId())]);
+        long? createdAt = null;
+        try
+        {
+            txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), await Uploads.WriteAsync(id, upload, bytes, cancellationToken).AnyContext()));
+            txn.Success.Add(Txn.Delete(_keys.Upload(id)));
+            var manifest = whole with { Payload = whole.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
+            createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, cancellationToken).AnyContext();
+            return createdAt;
+        }
+        finally
+        {
+            if (createdAt is null) await Uploads.TryDiscardAsync(id, upload).AnyContext();
+        }
+    }
+
+    /// <summary>Returns the matching snapshots, the one with the highest sequence number first.</summary>
+    public async IAsyncEnumerable<ListedSnapshot> ListAsync(
+        StoreReader reader, KeyName id, SnapshotCriteria criteria, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var lowest = Math.Max(0, criteria.MinSequenceNr);
+        if (criteria.MaxSequenceNr < lowest) yield break;
+        var range = _keys.Snapshots(id, lowest, criteria.MaxSequenceNr);
+        await foreach (var page in reader.ReadPagesAsync(range, 1, cancellationToken).AnyContext())
+        {
+            foreach (var entry in page)
+            {
+                var sequenceNr = PersistenceKeys.GetSnapshotSequenceNr(entry.Key);
+                var listed = new ListedSnapshot(part, sequenceNr, entry.CreateRevision, entry.ModRevision, SnapshotManifest.Decode(entry));
+                if (criteria.Matches(sequenceNr, listed.Manifest.Timestamp)) yield return listed;
+            }
+        }
+    }
+
+    /// <summary>Returns null if chunks are missing, as when the snapshot was deleted or replaced during the read.</summary>
+    public async Task<Payload?> ReadPayloadAsync(SnapshotManifest manifest, bool isUrgent, CancellationToken cancellationToken)
+    {
+        if (manifest.Upload is not { } upload) return manifest.Payload;
+        var bytes = await Uploads.ReadAsync(new(part.GetStore(isUrgent)), upload, manifest.ChunkedBytes, cancellationToken).AnyContext();
+        return bytes is null ? null : manifest.Payload with { Bytes = bytes };
+    }
+
+    /// <summary>Returns a snapshot with all its bytes, or null if it has been deleted or replaced since it was listed.</summary>
+    public async Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken)
+    {
+        var (entry, _) = await new StoreReader(part.Other).GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken).AnyContext();
+        if (entry?.ModRevision != listed.ModifiedAt) return null;
+        var manifest = SnapshotManifest.Decode(entry);
+        var payload = await ReadPayloadAsync(manifest, isUrgent: false, cancellationToken).AnyContext();
+        return payload is null ? null : manifest with { Payload = payload.Value, Upload = null, ChunkedBytes = 0 };
+    }
+
+    /// <summary>Returns false if the condition is false, or the snapshot was already deleted or replaced.</summary>
+    public async Task<bool> TryDeleteAsync(KeyName id, ListedSnapshot listed, Compare? condition, CancellationToken cancellationToken)
+    {
+        var key = _keys.Snapshot(id, listed.SequenceNr);
+        var txn = new TxnRequest { Compare = { Txn.ModifiedAt(key, listed.ModifiedAt) }, Success = { Txn.Delete(key) } };
+        if (condition is not null) txn.Compare.Add(condition);
+        if (listed.Manifest.Upload is { } upload) txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
+        return (await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
+    }
+
+    /// <summary>Writes the manifest, and deletes the chunks of a snapshot that it replaces. Usually there is none to read first.</summary>
+    private async Task<long?> TryPublishAsync(
+        TxnRequest steps, KeyName id, long sequenceNr, SnapshotManifest manifest, CancellationToken cancellationToken)
+    {
+        var key = _keys.Snapshot(id, sequenceNr);
+        steps.Success.Add(Txn.Put(key, manifest.Encode()));
+        if (await TryCommitAsync(replaced: null).AnyContext() is { } createdAt) return createdAt;
+        var (existing, _) = await new StoreReader(part.Other).GetAsync(key, cancellationToken).AnyContext();
+        return existing is null ? null : await TryCommitAsync(existing).AnyContext();
+
+        async Task<long?> TryCommitAsync(KeyValue? replaced)
+        {
+            var txn = new TxnRequest { Compare = { steps.Compare }, Success = { steps.Success } };
+            txn.Compare.Add(Txn.ModifiedAt(key, replaced?.ModRevision ?? 0));
+            if (replaced is not null && SnapshotManifest.Decode(replaced).Upload is { } upload)
+                txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
+            var (response, revision) = await part.Other.CommitAsync(txn, cancellationToken).AnyContext();
+            return response.Succeeded ? replaced?.CreateRevision ?? revision : null;
+        }
+    }
+}

@@ -1,0 +1,55 @@
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>Gives the owner of a slice the record of an id: from an earlier cluster, or from an import.</summary>
+/// <param name="PersistenceId">The persistence id. It is needed only if the record has events.</param>
+/// <param name="Id">Its name in keys.</param>
+/// <param name="Record">The record.</param>
+/// <param name="IsImport">Whether the id must be new.</param>
+internal sealed record IdArrival(string PersistenceId, KeyName Id, IdRecord Record, bool IsImport) : IJournalStep
+{
+    public const int Kind = 0;
+
+    public static IdArrival Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
+        new(reader.Text(), reader.Name(request), IdRecord.Decode(default, reader.Bytes(), createdAt: 0), reader.Number() != 0);
+
+    public void WriteTo(PackedWriter request) =>
+        request.Number(Kind).Text(PersistenceId).Bytes(Id.Span).Bytes(Record.Encode()).Number(IsImport ? 1 : 0);
+
+    public ChangeResult Apply(ChangeScope scope)
+    {
+        if (!scope.Owns(Id)) return ChangeResult.OtherCluster;
+        var stored = scope.ReadRecord(Id);
+        if (IsImport && (stored.Head > 0 || stored.IsErasing)) return ChangeResult.Outdated;
+
+        // After the settlement, a late copy would bring back an id that has been erased since.
+        if (!IsImport && (stored.IsErasing || scope.Share?.IsSettled(Slices.Of(Id)) != false)) return ChangeResult.Done;
+        if (stored.CreatedAt == 0 || IsImport) Create(scope, stored);
+        else Complete(scope, stored);
+        return ChangeResult.Done;
+    }
+
+    /// <summary>Earlier releases find the former events through the list of ids.</summary>
+    private void Create(ChangeScope scope, IdRecord stored)
+    {
+        scope.Put(Id, Record with { SnapshotClusters = Record.SnapshotClusters | stored.SnapshotClusters });
+        if (Record.Head == 0 || Record.IsErasing) return;
+        var listed = new PackedWriter().Text(PersistenceId);
+        if (!IsImport) listed.Number(Record.Head);
+        scope.Put(scope.Keys.Id(Id), listed.Written.ToArray());
+    }
+
+    /// <summary>A writer has continued the id before its record arrived. The head that it has built on counts.</summary>
+    private void Complete(ChangeScope scope, IdRecord stored)
+    {
+        var listed = scope.Find(scope.Keys.Id(Id));
+        var earlierHead = listed is null ? 0 : Head.DecodeEarlier(listed.Key, listed.Value.Span);
+        var isOtherLife = earlierHead == 0 && Record.Head > 0;
+        if (stored.Earlier is not null || isOtherLife) return;
+        var completed = stored with { SnapshotClusters = stored.SnapshotClusters | Record.SnapshotClusters };
+        if (Record.Earlier is { } earlier && Record.Head == earlierHead)
+            completed = completed.Delete(Record.DeletedTo, Record.DeletedWriter, Record.NeedsSnapshot) with { Earlier = earlier };
+        if (completed != stored) scope.Put(Id, completed);
+    }
+}

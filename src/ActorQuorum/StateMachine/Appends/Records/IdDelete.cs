@@ -1,0 +1,81 @@
+using ActorQuorum.Commands;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// Records how far an id is deleted, and deletes some of those events in the same revision. So no event is ever missing without a record
+/// that says why, even if the cluster is restored in the middle of a delete.
+/// </summary>
+/// <param name="Id">The persistence id.</param>
+/// <param name="CreatedAt">The <see cref="IdRecord.CreatedAt"/> that the sender has read.</param>
+/// <param name="To">The last event to delete, or <see cref="Erasing"/>.</param>
+internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalStep
+{
+    public const int Kind = 1;
+
+    /// <summary>The events go only while their id is being erased.</summary>
+    public const long Erasing = long.MaxValue;
+
+    private const int OwnerFlag = 1;
+    private const int NeedsSnapshotFlag = 2;
+    private const int ChecksSnapshotFlag = 4;
+
+    /// <inheritdoc cref="IdRecord.DeletedWriter"/>
+    public int Writer { get; init; }
+
+    /// <summary>Whether the cluster must own the slice. Otherwise the record may have moved on without this delete.</summary>
+    public bool IsForOwner { get; init; }
+
+    /// <inheritdoc cref="IdRecord.NeedsSnapshot"/>
+    public bool NeedsSnapshot { get; init; }
+
+    /// <summary>Whether that snapshot must be among the keys of this journal in this cluster.</summary>
+    public bool ChecksSnapshot { get; init; }
+
+    public DeleteBatch? Batch { get; init; }
+
+    public RecordTrim? Trim { get; init; }
+
+    public static IdDelete Read(ref PackedReader reader, ReadOnlyMemory<byte> request, string prefix)
+    {
+        var delete = new IdDelete(reader.Name(request), reader.Number(), reader.Number()) { Writer = reader.Mark() };
+        var flags = reader.Number();
+        var batch = reader.Bytes(request);
+        var trim = reader.Bytes(request);
+        delete = delete with
+        {
+            IsForOwner = (flags & OwnerFlag) != 0,
+            NeedsSnapshot = (flags & NeedsSnapshotFlag) != 0,
+            ChecksSnapshot = (flags & ChecksSnapshotFlag) != 0,
+            Batch = batch.IsEmpty ? null : DeleteBatch.Read(batch) ?? throw reader.Damaged(),
+            Trim = trim.IsEmpty ? null : RecordTrim.Read(trim) ?? throw reader.Damaged(),
+        };
+
+        // The permission is checked for the outer prefix.
+        var innerPrefix = delete.Batch?.Keys.Prefix ?? delete.Trim?.Keys.Prefix ?? prefix;
+        return delete.To >= 0 && innerPrefix == prefix && (batch.IsEmpty || trim.IsEmpty) ? delete : throw reader.Damaged();
+    }
+
+    public void WriteTo(PackedWriter request)
+    {
+        var flags = (IsForOwner ? OwnerFlag : 0) + (NeedsSnapshot ? NeedsSnapshotFlag : 0) + (ChecksSnapshot ? ChecksSnapshotFlag : 0);
+        request.Number(Kind).Bytes(Id.Span).Number(CreatedAt).Number(To).Mark(Writer).Number(flags);
+        request.Bytes(Batch is null ? [] : Batch.Encode().Written).Bytes(Trim is null ? [] : Trim.Encode().Written);
+    }
+
+    public ChangeResult Apply(ChangeScope scope)
+    {
+        if (IsForOwner && !scope.Owns(Id)) return ChangeResult.OtherCluster;
+        var record = scope.ReadRecord(Id);
+        var isMeant = To == Erasing ? record.IsErasing : !record.IsErasing && record.CreatedAt == CreatedAt && record.Head >= To;
+        if (!isMeant || record.CreatedAt == 0) return ChangeResult.Outdated;
+        var changed = To == Erasing ? record : record.Delete(To, Writer, NeedsSnapshot);
+        if (ChecksSnapshot && changed != record && scope.Index.Count(scope.Keys.Snapshots(Id, To)) == 0) return ChangeResult.NoSnapshot;
+        var outcome = Batch?.Apply(scope.Index, scope.Revision, canErase: true) ?? Trim?.Apply(scope.Index, scope.Revision);
+        scope.HasChanged = outcome?.HasChanged == true;
+
+        // A step without events always writes the record. That wakes the live queries of releases that know no map.
+        if (changed != record || outcome is null) scope.Put(Id, changed);
+        return ChangeResult.Done;
+    }
+}

@@ -1,0 +1,88 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Transactions;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>The answer of a <see cref="JournalChange"/>. Only the first one can have changed anything.</summary>
+internal enum ChangeResult : byte
+{
+    Done = 0,
+
+    /// <summary>The record or the share is not the one that the sender has read.</summary>
+    Outdated = 1,
+
+    /// <summary>This cluster's map gives the slice to another one.</summary>
+    OtherCluster = 2,
+
+    /// <summary>No snapshot replaces the events of a delete.</summary>
+    NoSnapshot = 3,
+}
+
+/// <summary>One kind of <see cref="JournalChange"/>.</summary>
+internal interface IJournalStep
+{
+    /// <summary>Writes the number of the kind, which is stored in the log, and then the fields.</summary>
+    void WriteTo(PackedWriter request);
+
+    /// <exception cref="InvalidDataException">A stored value is damaged. All are read before the first change.</exception>
+    ChangeResult Apply(ChangeScope scope);
+}
+
+/// <summary>
+/// <see cref="CommandKind.ChangeJournal"/>: changes the record of an id, or what a cluster knows about such records. A transaction could
+/// not do that, because it would compete with the id's appends, and a full store would refuse it. Each step can be repeated.
+/// </summary>
+/// <param name="Keys">The journal.</param>
+/// <param name="ShareId">The <see cref="JournalCluster.Id"/> that the sender expects here. Zero if it knows no map.</param>
+/// <param name="Step">The change.</param>
+internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJournalStep Step)
+{
+    /// <inheritdoc cref="MapChange.RaftId"/>
+    public long RaftId { get; private init; }
+
+    /// <summary>Returns null if the request is malformed.</summary>
+    public static JournalChange? Read(ReadOnlyMemory<byte> request)
+    {
+        try
+        {
+            var reader = new PackedReader(default, request.Span);
+            var raftId = reader.FixedNumber();
+            reader.FixedNumber();
+            var prefix = reader.Text();
+            var shareId = reader.FixedNumber();
+            IJournalStep step = reader.Number() switch
+            {
+                IdArrival.Kind => IdArrival.Read(ref reader, request),
+                IdDelete.Kind => IdDelete.Read(ref reader, request, prefix),
+                IdRelease.Kind => IdRelease.Read(ref reader, request),
+                IdErasure.Kind => IdErasure.Read(ref reader, request),
+                Settlement.Kind => Settlement.Read(ref reader),
+                Separation.Kind => Separation.Read(ref reader),
+                _ => throw reader.Damaged(),
+            };
+            return reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), shareId, step) { RaftId = raftId } : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    public PackedWriter Encode()
+    {
+        var request = new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).FixedNumber(ShareId);
+        Step.WriteTo(request);
+        return request;
+    }
+
+    /// <inheritdoc cref="IJournalStep.Apply"/>
+    public WriteOutcome Apply(IKeyIndex index, long revision)
+    {
+        var scope = new ChangeScope(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId);
+        var isMeant = (scope.Share?.Id ?? 0) == ShareId && !scope.IsRestored;
+        if (!isMeant && Step is not Separation) return new(ShareGuard.Misrouted);
+        byte[] answer = [(byte)Step.Apply(scope)];
+        return new(null, new(answer.Length, answer), scope.HasChanged);
+    }
+}

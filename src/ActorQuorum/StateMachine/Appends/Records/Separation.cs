@@ -1,0 +1,28 @@
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// Makes a restored cluster a part of another journal, which has the same data and other clusters. The clusters of the original then
+/// refuse each request that is meant for it. A cluster that serves its journal cannot be separated.
+/// </summary>
+/// <param name="FormerId">The <see cref="JournalCluster.Id"/> in the backup.</param>
+/// <param name="Id">The id in the new map.</param>
+/// <param name="Map">The new map.</param>
+internal sealed record Separation(long FormerId, long Id, JournalMap Map) : IJournalStep
+{
+    public const int Kind = 5;
+
+    public static Separation Read(ref PackedReader reader) =>
+        new(reader.FixedNumber(), reader.FixedNumber(), JournalMap.Decode(default, reader.Bytes()));
+
+    public void WriteTo(PackedWriter request) => request.Number(Kind).FixedNumber(FormerId).FixedNumber(Id).Bytes(Map.Encode());
+
+    public ChangeResult Apply(ChangeScope scope)
+    {
+        if (scope.Share is not { } share) return ChangeResult.Outdated;
+        if (share.Id == Id && !scope.IsRestored) return ChangeResult.Done;
+        if (share.Id != FormerId || !scope.IsRestored || share.Version != Map.Version) return ChangeResult.Outdated;
+        scope.Put(scope.Keys.Share, (JournalShare.Create(Map, Id, scope.RaftId) with { Settled = share.Settled }).Encode());
+        scope.Put(scope.Keys.Map, Map.Encode());
+        return ChangeResult.Done;
+    }
+}
