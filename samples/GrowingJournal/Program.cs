@@ -3,10 +3,7 @@
 using ActorQuorum;
 using ActorQuorum.AkkaHosting;
 using Akka.Actor;
-using Akka.Cluster;
-using Akka.Cluster.Hosting;
 using Akka.Hosting;
-using Akka.Remote.Hosting;
 using GrowingJournal;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -22,17 +19,13 @@ var builder = Host.CreateApplicationBuilder(args);
 builder.Logging.SetMinimumLevel(LogLevel.Error);
 builder.Services.AddAkka("bank", akka => akka
     .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
-    .WithRemoting("127.0.0.1", 0)
-    .WithClustering()
     .WithQuorum(first.Nodes[0])
     .WithQuorumPersistence()
     .WithJournalClusters(new JournalClusters().Add("second", second.Nodes[0].Store).Add("third", third.Nodes[0].Store))
-    .WithShardedDaemonProcess<DepositSum>(
-        "deposit-sums", DepositSum.Workers, (_, _, _) => worker => Props.Create(() => new DepositSum(worker, results)), new()));
+    .WithQuorumProjection("deposit-sum", ProjectionQuery.ByTag("deposits"), DepositSum.AddAsync, options => options.Workers = 4));
 using var host = builder.Build();
 await host.StartAsync();
 var system = host.Services.GetRequiredService<ActorSystem>();
-await Cluster.Get(system).JoinAsync(Cluster.Get(system).SelfAddress);
 
 var accounts = Enumerable.Range(1, 100).Select(number => system.ActorOf(Props.Create(() => new Account($"account-{number}")))).ToList();
 var journal = new JournalAdmin(system);

@@ -44,6 +44,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>Whether to run a journal that grows to several clusters. Only the faults and their time apply then.</summary>
     public bool HasSeveralClusters { get; init; }
 
+    /// <summary>Whether to run a journal with a careless operator. Only the time applies then.</summary>
+    public bool HasOperator { get; init; }
+
     /// <summary>Whether members are added and removed during the simulation.</summary>
     public bool Changes { get; init; }
 

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using ActorQuorum.Cli.Client;
+using ActorQuorum.Cli.Invocation;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Journals;

@@ -1,4 +1,9 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Offline;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;

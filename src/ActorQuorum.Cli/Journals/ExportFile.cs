@@ -1,3 +1,5 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;

@@ -14,21 +14,26 @@ internal sealed class InvalidLineException(ExportItem item, string problem) : Ex
 }
 
 /// <summary>What a file and the journal have of one id.</summary>
-internal sealed class ImportedId(IdRecord stored)
+internal sealed class ImportedId(IdPlace place)
 {
-    /// <summary>The highest stored sequence number. It rises during the import.</summary>
-    public long Head { get; set; } = stored.Head;
+    public IdPlace Place => place;
 
-    public int Writer { get; set; } = stored.Writer;
+    /// <summary>The highest stored sequence number. It rises during the import.</summary>
+    public long Head { get; set; } = place.Record.Head;
+
+    public int Writer { get; set; } = place.Record.Writer;
 
     /// <summary>Whether the journal had no events of the id, or only those of an earlier run of this import.</summary>
-    public bool IsOwn => stored.Head == 0 || stored.ImportedTo == Highest;
+    public bool IsOwn => place.Record.Head == 0 || place.Record.ImportedTo == Highest;
 
     public ExportedRecord? Record { get; set; }
 
     public ExportedEvent? First { get; set; }
 
     public long Last { get; set; }
+
+    /// <summary>The writer of the file's event that has the number of the last stored one, or zero.</summary>
+    public int WriterAtHead { get; set; }
 
     public long Checksum { get; set; }
 
@@ -61,7 +66,7 @@ internal sealed class ImportCheck(ChainReader reader)
         {
             if (place.Record.IsErasing)
                 throw new InvalidLineException(page.Find(item => item.PersistenceId == id)!, "is being erased. Finish that");
-            Ids[id] = new(place.Record);
+            Ids[id] = new(place);
         }
 
         foreach (var item in page) Add(item, Ids[item.PersistenceId]);
@@ -70,17 +75,31 @@ internal sealed class ImportCheck(ChainReader reader)
         await Task.WhenAll(comparing).AnyContext();
     }
 
-    /// <exception cref="InvalidLineException">The file begins an id later than the journal ends it.</exception>
-    public void Finish()
+    /// <exception cref="InvalidLineException">The file does not continue an id where the journal ends it.</exception>
+    public async Task FinishAsync(CancellationToken cancellationToken)
     {
-        foreach (var id in Ids.Values.Where(id => id.Head > 0))
+        foreach (var id in Ids.Values.Where(id => id.Head > 0 && id.Highest > id.Head))
         {
-            var missingTo = id.First is { } first ? first.Event.SequenceNr - 1 : id.DeletedTo;
-            if (missingTo <= id.Head) continue;
-            throw new InvalidLineException(
-                (ExportItem?)id.First ?? id.Record!,
-                $"would leave a hole, because the journal ends at event {id.Head}. Import the earlier events too");
+            var line = (ExportItem?)id.First ?? id.Record!;
+            if ((id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head)
+            {
+                throw new InvalidLineException(
+                    line, $"would leave a hole, because the journal ends at event {id.Head}. Import the earlier events too");
+            }
+
+            if (!id.IsOwn && !await ContinuesAsync(id, cancellationToken).AnyContext())
+                throw new InvalidLineException(line, "does not continue the events in the journal. To replace them, erase the id first");
         }
+    }
+
+    /// <summary>A file of only the later events cannot tell what they follow. Whoever has made it must know.</summary>
+    private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
+    {
+        var stored = id.Place.Record;
+        var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;
+        if (writer == 0) return id.Record is null;
+        if (stored.DeletedTo < stored.Head) return await reader.HasAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext();
+        return writer == stored.DeletedWriter || writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 };
     }
 
     private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp
@@ -96,6 +115,7 @@ internal sealed class ImportCheck(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
+                if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;
                 break;
             case ExportedSnapshot snapshot:

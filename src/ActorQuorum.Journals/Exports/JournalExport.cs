@@ -142,7 +142,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
         {
             if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(place, basis, cancellationToken).AnyContext()) continue;
-            if (await snapshots.Open(next.Part).ReadWholeAsync(place.Id, next, cancellationToken).AnyContext() is not { } whole) continue;
+            if (await snapshots.ReadWholeAsync(place.Id, next, cancellationToken).AnyContext() is not { } whole) continue;
             progress.Snapshots.Add(next.SequenceNr);
             yield return new(persistenceId, next.SequenceNr, whole);
         }

@@ -55,7 +55,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             events += page.Count(item => item is ExportedEvent);
         }
 
-        check.Finish();
+        await check.FinishAsync(cancellationToken).AnyContext();
         _ids = check.Ids;
         await new RecordMover(router).SettleAsync(cancellationToken).AnyContext();
         foreach (var ids in _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).Chunk(IdsAtOnce))

@@ -63,6 +63,12 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         return found;
     }
 
+    /// <inheritdoc cref="StoredSnapshots.ReadWholeAsync"/>
+    public Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken) =>
+        router.RunAsync(
+            view => Open(view.Parts.First(part => part.Name == listed.Part.Name)).ReadWholeAsync(id, listed, cancellationToken),
+            cancellationToken);
+
     /// <inheritdoc cref="SnapshotUploads.SweepAsync"/>
     public async Task SweepAsync(CancellationToken cancellationToken)
     {
@@ -96,10 +102,14 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         await foreach (var listed in ListAsync(view, id, criteria, isUrgent: true, cancellationToken).AnyContext())
         {
             var isBesideRecord = listed.Manifest.Journal == router.Keys.Prefix && listed.Part == view.GetOwner(id);
-            if (isBesideRecord || listed.Manifest.Basis is not { } basis) return listed;
+            if (listed.Manifest.Basis is not { } basis || (isBesideRecord && view.GetChain(id).Count == 1)) return listed;
             var reader = new ChainReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
             var place = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
-            if (place.Record.Head == 0 || await reader.HasAsync(place, basis, cancellationToken).AnyContext()) return listed;
+
+            // A late save can have put an older snapshot into a newer cluster.
+            if (criteria == SnapshotCriteria.All && place.Record.NeedsSnapshot && listed.SequenceNr < place.Record.DeletedTo) continue;
+            if (isBesideRecord || place.Record.Head == 0) return listed;
+            if (await reader.HasAsync(place, basis, cancellationToken).AnyContext()) return listed;
         }
 
         return null;

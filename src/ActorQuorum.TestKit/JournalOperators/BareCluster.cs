@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Appends;
@@ -42,6 +43,16 @@ internal sealed class BareCluster
 
     /// <summary>Returns null if the cluster has no map of the journal.</summary>
     public JournalShare? FindShare(PersistenceKeys keys) => JournalShare.Find(_store.View.Keys, keys.Share.Span);
+
+    /// <summary>Returns each stored event's serial number, with the revision that has stored it.</summary>
+    public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)
+    {
+        var request = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Key('e')), limit: 0);
+        var records = RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs;
+        return records.SelectMany(
+            stored => EventRecord.Decode(stored).Events,
+            (stored, next) => (BitConverter.ToInt32(next.Payload.Bytes), stored.CreateRevision));
+    }
 
     public CommandResult Propose(ReadOnlyMemory<byte> command, DateTimeOffset now) =>
         Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, RaftId, now) : command);

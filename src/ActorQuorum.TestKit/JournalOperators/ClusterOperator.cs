@@ -93,11 +93,11 @@ internal sealed class ClusterOperator(Site site)
         var keepsMap = current.Index().All(now => others.Append(versions).Max(next => next[now.Index]) >= now.Item);
         if (!keepsMap || (name == JournalMap.FirstName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
 
-        Network.Clusters.Remove(site.Addresses[name]);
+        Network.Clusters.Remove(site.Addresses[name], out var former);
         if (name != JournalMap.FirstName && site.Random.Below(3) == 0 && _moved.Add(name)) site.Addresses[name] += "+";
         site.Trace($"restore {name} at {site.Addresses[name]}, from {log.Length} commands");
-        Network.Clusters[site.Addresses[name]] = Network.Create(log);
-        site.Ledger.OnRestore();
+        var restored = Network.Clusters[site.Addresses[name]] = Network.Create(log);
+        site.Ledger.OnRestore(restored.ListEvents(site.Keys[0]).Except(former!.ListEvents(site.Keys[0])).Select(next => next.Serial));
         _unaccepted.Add(name);
         if (site.Random.Below(3) > 0) await FinishAsync();
     }

@@ -93,7 +93,7 @@ internal sealed class ProjectionChecks
         var seen = results.Select(entry => entry.Key.ToString()).ToHashSet();
         await foreach (var page in new SlicedQueries(_site.Connect().Journal, IsLive: false).ByTagAsync(null, JournalPosition.Start))
         {
-            foreach (var name in page.Select(GetName))
+            foreach (var name in page.Where(found => !_site.Ledger.Returned.Contains(GetSerial(found))).Select(GetName))
             {
                 if (!seen.Contains(name)) return $"the runner lacks {name}";
                 if (!_seenByHand.Contains(name)) return $"the projection by hand lacks {name}";
@@ -104,7 +104,9 @@ internal sealed class ProjectionChecks
     }
 
     private static string GetName(FoundEvent found) =>
-        FormattableString.Invariant($"{Results}/{found.Cluster}/{found.Offset}/{BitConverter.ToInt32(found.Event.Payload.Bytes)}");
+        FormattableString.Invariant($"{Results}/{found.Cluster}/{found.Offset}/{GetSerial(found)}");
+
+    private static int GetSerial(FoundEvent found) => BitConverter.ToInt32(found.Event.Payload.Bytes);
 
     private Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)
     {

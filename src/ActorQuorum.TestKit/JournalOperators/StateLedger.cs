@@ -16,6 +16,9 @@ internal sealed class StateLedger
 
     public int Restores { get; private set; }
 
+    /// <summary>The events that were gone until a restore. A projection may have passed their place meanwhile.</summary>
+    public HashSet<int> Returned { get; } = [];
+
     public int Events => _states.Count;
 
     public int Recoveries { get; private set; }
@@ -86,8 +89,9 @@ internal sealed class StateLedger
         }
     }
 
-    public void OnRestore()
+    public void OnRestore(IEnumerable<int> returned)
     {
+        Returned.UnionWith(returned);
         Restores++;
         Upheavals++;
         foreach (var known in _ids.Values)

@@ -15,7 +15,7 @@ internal sealed record Release(string Commit, string Command, int Level)
     public static readonly IReadOnlyList<Release> All =
     [
         new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5),
-        new("6db67c99", "aq", 6), new("eb1324d5", "aq", 7), new("4e250e24", "aq", 8),
+        new("6db67c99", "aq", 6), new("eb1324d5", "aq", 7), new("4e250e24", "aq", 8), new("035d1b92", "aq", 9),
     ];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);

@@ -38,6 +38,23 @@ internal static class StoreTargets
 
     private static byte[] NoteSample => [0, 3, (byte)CommandKind.NoteDelete, 1, 1, .. "j"u8, 2, 1, .. "a"u8, 1, 5];
 
+    private static IEnumerable<byte[]> ChangeSamples
+    {
+        get
+        {
+            var (keys, id) = (new PersistenceKeys("j"), KeyName.Of("a"));
+            var record = new IdRecord(Head: 5, Writer: 7) { DeletedTo = 2, Earlier = new(Cluster: 0, Head: 3) };
+            IJournalStep[] steps =
+            [
+                new IdArrival("a", id, record, IsImport: true), new IdRelease(id, CreatedAt: 0), new IdErasure(id, IsForOwner: true),
+                new IdDelete(id, CreatedAt: 2, To: 1) { Trim = new(keys, id, 2, 1) }, new Settlement(Version: 1, RaftId: 0),
+                new Separation(FormerId: 1, Id: 2, JournalMap.Create(new(2, "first", ""))),
+            ];
+            return steps.Select(
+                byte[] (step) => [0, 3, (byte)CommandKind.ChangeJournal, .. new JournalChange(keys, 0, step).Encode().Written]);
+        }
+    }
+
     private static byte[] MapSample
     {
         get
@@ -49,7 +66,8 @@ internal static class StoreTargets
 
     /// <summary>An invalid command must produce an error result, because an exception would stop all nodes.</summary>
     public static FuzzTarget Commands { get; } = new(
-        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample, PurgeSample, NoteSample, MapSample], static bytes =>
+        "commands", [.. CommandSamples(), AppendSample, DeleteSample, TrimSample, PurgeSample, NoteSample, MapSample, .. ChangeSamples],
+        static bytes =>
     {
         if (bytes.Length == 0) return;
         var store = NewStore(withUsers: bytes[0] % 2 == 1);

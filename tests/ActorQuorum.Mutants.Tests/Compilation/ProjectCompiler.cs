@@ -17,7 +17,9 @@ internal sealed class ProjectCompiler
 
     /// <summary>The assemblies that can be mutated. Each references the ones before it.</summary>
     private static readonly string[] Layers =
-        ["ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum.Client", "ActorQuorum.Hosting", "ActorQuorum"];
+    [
+        "ActorQuorum.Core", "ActorQuorum.Abstractions", "ActorQuorum.Client", "ActorQuorum.Hosting", "ActorQuorum", "ActorQuorum.Journals",
+    ];
 
     private readonly string _project;
     private readonly string _name;

@@ -1,4 +1,5 @@
 using ActorQuorum.TestKit.JournalClusters;
+using ActorQuorum.TestKit.JournalOperators;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -17,6 +18,26 @@ public sealed class JournalClustersTests
         runs.ShouldContain(run => run.Interruptions > 0);
         runs.ShouldContain(run => run.Erasures > 0);
         runs.ShouldContain(run => run.Restores > 0);
+    }
+
+    [Fact]
+    public void The_same_seed_gives_the_same_operator() => Operate(3, seconds: 3).TraceHash.ShouldBe(Operate(3, seconds: 3).TraceHash);
+
+    [Fact]
+    [Trait("Length", "long")]
+    public void Actors_recover_true_states_whatever_the_operator_does()
+    {
+        var runs = Enumerable.Range(1, 12).Select(seed => Operate((ulong)seed, seconds: 10).Counts).ToList();
+
+        runs.ShouldAllBe(run => run.Recoveries > 0);
+        runs.ShouldContain(run => run.Erasures > 0 && run.Imports > 0 && run.Moves > 0 && run.Restores > 0 && run.Copies > 0);
+    }
+
+    private static JournalOperatorRun Operate(ulong seed, int seconds)
+    {
+        var run = new JournalOperatorRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(seconds) });
+        run.Execute();
+        return run;
     }
 
     private static JournalClustersRun Run(ulong seed, int seconds)

@@ -62,13 +62,16 @@ public sealed class AppendTests
         Epoch.GetMark((await _rig.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.Revisions);
     }
 
-    [Fact]
-    public void A_follower_refuses_a_strict_append_exactly_as_its_leader_of_version_0_9_does()
+    [Theory]
+    [InlineData(FeatureLevel.StrictAppends)]
+    [InlineData(FeatureLevel.IdRecords)]
+    public void A_follower_refuses_a_newer_append_exactly_as_its_older_leader_does(int level)
     {
         var store = new KeyValueStore();
-        store.RaiseLevel(1, FeatureLevel.Appends);
-        var request = AppendBatch.Begin(TestEvents.Keys, records: 1, capacity: 100, isStrict: true);
-        AppendBatch.Write(request, KeyName.Of("a"), knownHighest: 0, last: 1, [], "record"u8);
+        store.RaiseLevel(1, level - 1);
+        var request = AppendBatch.Begin(TestEvents.Keys, records: 1, capacity: 100, level: level);
+        AppendBatch.Write(request, KeyName.Of("a"), knownHighest: 0, last: 1, [], [1, 0, 0, 1, 1]);
+        if (level >= FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, writer: 7, knownWriter: null);
 
         var result = store.Apply(2, Command.Encode(CommandKind.Append, request.Written, default));
 

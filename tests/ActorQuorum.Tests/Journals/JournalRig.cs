@@ -26,6 +26,9 @@ internal sealed class JournalRig : IStoreGateway
 
     public bool KnowsStrictAppends { get; set; } = true;
 
+    /// <summary>If false, the cluster refuses what a server of version 0.10 does.</summary>
+    public bool KnowsRecords { get; set; } = true;
+
     public int LargestCommandBytes { get; set; }
 
     /// <summary>Runs before each read, with its encoded request.</summary>
@@ -45,6 +48,7 @@ internal sealed class JournalRig : IStoreGateway
     {
         var copy = new JournalRig { ClusterId = clusterId, Now = Now };
         copy.Disk.Import(StateStream.Of(Disk.Store));
+        copy.Disk.Apply(SkipCommand.Encode(new(Target: (long)clusterId << 20, Fallback: 2)));
         return copy;
     }
 
@@ -55,6 +59,9 @@ internal sealed class JournalRig : IStoreGateway
     {
         LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
         if (!CanAppend && Command.IsForJournal((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
+        if (!KnowsRecords && CommandSet.Current.GetLevel(command) >= FeatureLevel.IdRecords)
+            return Task.FromResult(Refusal.UnknownCommand.At(0));
+        if (!KnowsStrictAppends && command.Span[1] == (byte)CommandKind.ChangeJournal) return Task.FromResult(Refusal.UnknownCommand.At(0));
         if (!KnowsStrictAppends && CommandSet.Current.GetLevel(command) > FeatureLevel.Appends)
             return Task.FromResult(Refusal.MalformedMessage.At(0));
         return Task.FromResult(Disk.Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;

@@ -1,3 +1,10 @@
+using System.CommandLine;
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Cli.Journals;
+using ActorQuorum.Cli.Offline;
+using ActorQuorum.Cli.Output;
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Cli.Commands.Journals;

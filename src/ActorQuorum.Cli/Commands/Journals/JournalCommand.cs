@@ -8,6 +8,7 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Appends;
+using Command = System.CommandLine.Command;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

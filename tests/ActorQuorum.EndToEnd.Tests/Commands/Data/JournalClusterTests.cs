@@ -53,9 +53,49 @@ public sealed class JournalClusterTests : IAsyncLifetime
         doctor.Output.ShouldMatch("(?s)failed +journal .*second/.*cluster 'second' was restored");
         (await CliProcess.RunAsync("journal", "show", "bob", "--endpoints", First.Endpoints)).Errors
             .ShouldContain("'second' was restored");
-        (await RefuseAsync("journal accept first --yes")).ShouldContain("'second' was restored");
+        (await CliProcess.SucceedAsync("journal", "accept", "first", "--yes", "--endpoints", First.Endpoints)).Errors
+            .ShouldContain("'second' was restored");
         (await RunAsync("journal accept second --yes -o simple")).ShouldNotContain("failed");
         (await ImportAsync(Line("bob", 1, "again"))).ShouldStartWith("Events imported: 1.");
+    }
+
+    [Fact]
+    public async Task A_drill_restores_all_clusters_in_one_command_and_leaves_the_original_alone()
+    {
+        await using var firstCopy = new RealCluster(1);
+        await using var secondCopy = new RealCluster(1);
+        var folder = Path.Combine(First.Folder, "backup");
+        await ImportAsync(Line("alice", 1, "a"), Line("bob", 1, "b"));
+        await RunAsync("journal grow second", Second.Endpoints);
+        await ImportAsync(Line("bob", 2, "c"));
+        await RunAsync("journal backup", folder);
+        var first = $"first={firstCopy.Nodes[0].ConfigFile}";
+
+        (await CliProcess.RunAsync("journal", "restore", folder, first, "--copy")).Errors.ShouldContain("would be at the original's");
+        await CliProcess.SucceedAsync("journal", "restore", folder, first, $"second={secondCopy.Nodes[0].ConfigFile}", "--copy");
+        await Task.WhenAll(firstCopy.StartAsync(), secondCopy.StartAsync());
+
+        (await CliProcess.SucceedAsync("journal", "erase", "bob", "--yes", "--endpoints", firstCopy.Endpoints)).Output
+            .ShouldStartWith("Erased 'bob'. Events: 2.");
+        (await RefuseAsync($"journal show bob --cluster second={secondCopy.Endpoints}")).ShouldContain("belongs to another journal");
+        (await RunAsync("journal show bob")).Split('\n').Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_login_goes_only_where_the_operator_has_allowed_it_and_the_doctor_misses_members_in_the_map()
+    {
+        await ImportAsync(Line("bob", 1, "b"));
+        await CliProcess.SucceedAsync("journal", "grow", "second", Second.Endpoints, "--endpoints", First.Nodes[0].ClientAddress);
+        foreach (var line in new[] { "user add root:secret", "user grant-role root root", "auth enable" })
+            await CliProcess.SucceedAsync([.. line.Split(), "--endpoints", Second.Endpoints]);
+
+        (await RefuseAsync("journal show bob --user root:secret")).ShouldContain("only the journal's map names its endpoints");
+        (await RunAsync("journal show bob --user root:secret --trust-map")).ShouldStartWith("bob #1");
+        (await RunAsync($"journal show bob --user root:secret --cluster second={Second.Endpoints}")).ShouldStartWith("bob #1");
+
+        var doctor = (await CliProcess.RunAsync("doctor", "--user", "root:secret", "--endpoints", First.Endpoints)).Output;
+        doctor.ShouldContain("second (it needs a login");
+        doctor.ShouldContain("knows only one of 2 members");
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
@@ -43,7 +44,7 @@ internal sealed class ClustersRig
     public Task<JournalMap> AcceptAsync(string name, params string[] named) =>
         new JournalGrowth(new(CreateLinks(named), TestEvents.Keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
 
-    private ClusterLinks CreateLinks(string[] named) =>
+    public ClusterLinks CreateLinks(params string[] named) =>
         new(named.Prepend("first").ToDictionary(name => name, Open), cluster => Open(cluster.Endpoints));
 
     private sealed class Gateway(ClustersRig rig, string endpoint) : IStoreGateway
@@ -79,7 +80,7 @@ internal sealed class JournalProcess
     {
         Router = router;
         Reader = new(router, isUrgent: true);
-        Writer = new(router, Reader);
+        Writer = new(router);
     }
 
     public JournalRouter Router { get; }
@@ -102,9 +103,12 @@ internal sealed class JournalProcess
         writes.ShouldAllBe(write => write.Task.IsCompletedSuccessfully);
     }
 
+    public Task DeleteAsync(string id, long to) => new IdDeleter(Router, id, actor: null).DeleteAsync(to, mayExceed: null, default);
+
     public async Task<long[]> RecoverAsync(string id, long from = 1)
     {
-        var pages = Reader.ReadAsync(KeyName.Of(id), from, await Reader.ReadHighestAsync(id, default), default);
+        var recovery = await IdRecovery.BeginAsync(Router, new(id), default);
+        var pages = recovery.ReplayAsync(from, recovery.Head, default);
         return await pages.SelectMany(page => page).Select(next => next.SequenceNr).ToArrayAsync();
     }
 

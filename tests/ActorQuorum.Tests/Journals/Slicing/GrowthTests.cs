@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
@@ -91,9 +92,9 @@ public sealed class GrowthTests
         await GrowWithEventsAsync();
         var process = _rig.Start();
 
-        foreach (var id in s_ids) await process.Reader.DeleteAsync(id, 2, null, default);
+        foreach (var id in s_ids) await process.DeleteAsync(id, 2);
         (await process.QueryAsync()).Select(found => found.Event.SequenceNr).ShouldBe(s_ids.Select(_ => 3L));
-        foreach (var id in s_ids) await process.Reader.DeleteAsync(id, long.MaxValue, null, default);
+        foreach (var id in s_ids) await process.DeleteAsync(id, long.MaxValue);
         await _rig.AddAsync("d");
 
         foreach (var id in s_ids) (await _rig.Start().Reader.ReadHighestAsync(id, default)).ShouldBe(3);
@@ -182,7 +183,7 @@ public sealed class GrowthTests
 
         (await _rig.Start().QueryAsync()).Select(found => found.Offset)
             .ShouldBe(before.Where(found => found.PersistenceId != erased).Select(found => found.Offset));
-        await _rig.Start().Reader.DeleteAsync("b", 2, null, default);
+        await _rig.Start().DeleteAsync("b", 2);
         await _rig.Start().WriteAsync(erased, 1);
         (await _rig.Start().QueryAsync()).Select(found => found.PersistenceId).ShouldBe(["a", "a", erased]);
     }

@@ -142,7 +142,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     public async Task A_recovery_fails_if_a_restore_has_lost_what_replaced_the_deleted_events(bool isBackupLater)
     {
         var backup = _rig["b"].Restore(clusterId: 88);
-        await _running.Reader.DeleteAsync(s_id, 2, null, default);
+        await _running.DeleteAsync(s_id, 2);
         (await _running.RecoverAsync(s_id)).ShouldBe([3]);
 
         _rig["b"] = isBackupLater ? _rig["b"].Restore(clusterId: 88) : backup;

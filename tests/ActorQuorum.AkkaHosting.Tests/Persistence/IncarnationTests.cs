@@ -1,0 +1,91 @@
+using ActorQuorum.Stores;
+using ActorQuorum.Tests.Common;
+using Akka.Actor;
+using Akka.Persistence;
+
+namespace ActorQuorum.AkkaHosting.Tests.Persistence;
+
+/// <summary>Real persistent actors, whose messages must lead both plugins to the same incarnation.</summary>
+public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
+{
+    [Fact]
+    public async Task An_actor_that_outlives_its_erasure_stores_nothing_beside_the_new_life()
+    {
+        var old = Start();
+        await AskAsync(old, 'a', 'b');
+        await new JournalAdmin(Plugins.System).EraseAsync("id").InTime();
+
+        (await AskAsync(old, "save")).ShouldBeOfType<SaveSnapshotFailure>();
+        await AskAsync(Start(), 'x', 'y');
+
+        (await AskAsync(old, "save")).ShouldBeOfType<SaveSnapshotFailure>();
+        (await AskAsync(old, "delete")).ShouldBeOfType<DeleteMessagesFailure>();
+        (await AskAsync(old, 'c')).ShouldBeOfType<QuorumException>();
+        (await AskAsync(Start(), "get")).ShouldBe("xy");
+    }
+
+    [Fact]
+    public async Task A_recovery_fails_without_the_snapshot_that_replaced_its_events_unless_the_actor_has_deleted_it()
+    {
+        var actor = Start();
+        await AskAsync(actor, 'a', 'b', "save", "delete", 'c');
+        (await AskAsync(Start(), "get")).ShouldBe("abc");
+        var snapshots = StoreRange.StartingWith($"{Plugins.Root}s");
+        var snapshot = (await Shared.Store.RangeAsync(snapshots)).Entries.Single();
+
+        await Shared.Store.DeleteAsync(snapshots);
+        var failure = new TaskCompletionSource<Exception>();
+        Start(failure);
+        (await failure.Task.InTime()).Message.ShouldContain("the snapshot that replaced them is missing");
+
+        await Shared.Store.PutAsync(snapshot.Key, snapshot.Value);
+        await AskAsync(Start(), "forget");
+        (await AskAsync(Start(), "get")).ShouldBe("c");
+    }
+
+    private static async Task<object> AskAsync(IActorRef actor, params object[] commands)
+    {
+        object answer = "";
+        foreach (var command in commands) answer = (await actor.Ask<Answer>(command, Eventually.Deadline)).Value;
+        return answer;
+    }
+
+    private IActorRef Start(TaskCompletionSource<Exception>? failure = null) =>
+        Plugins.System.ActorOf(Props.Create(() => new Word(failure)));
+
+    private sealed record Answer(object Value);
+
+    private sealed class Word : ReceivePersistentActor
+    {
+        private readonly TaskCompletionSource<Exception>? _failure;
+        private string _text = "";
+        private IActorRef _asker = ActorRefs.Nobody;
+
+        public Word(TaskCompletionSource<Exception>? failure)
+        {
+            _failure = failure;
+            Recover<SnapshotOffer>(offer => _text = (string)offer.Snapshot);
+            Recover<string>(letter => _text += letter);
+            Command<char>(letter =>
+            {
+                _asker = Sender;
+                Persist($"{letter}", _ => _asker.Tell(new Answer(_text += letter)));
+            });
+            Command<string>(command =>
+            {
+                _asker = Sender;
+                if (command == "save") SaveSnapshot(_text);
+                else if (command == "delete") DeleteMessages(LastSequenceNr);
+                else if (command == "forget") DeleteSnapshots(SnapshotSelectionCriteria.Latest);
+                else _asker.Tell(new Answer(_text));
+            });
+            CommandAny(result => _asker.Tell(new Answer(result)));
+        }
+
+        public override string PersistenceId => "id";
+
+        protected override void OnPersistFailure(Exception cause, object @event, long sequenceNr) => _asker.Tell(new Answer(cause));
+
+        protected override void OnRecoveryFailure(Exception reason, object? message = null) => _failure?.SetResult(reason);
+    }
+}

@@ -1,0 +1,55 @@
+using System.Collections.Immutable;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Mutants.Tests;
+
+/// <summary>Bugs that give an actor a wrong state, or a projection too few events, after what an operator has done.</summary>
+public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(output)
+{
+    private const string Appends = "src/ActorQuorum/StateMachine/Appends/";
+    private const string Journals = "src/ActorQuorum.Journals/";
+
+    private static readonly ImmutableArray<Mutant> All =
+    [
+        Bug("program follows the map of a copy",
+            new Edit(Journals + "Slicing/JournalRouter.cs",
+                "if (isRestored && (part.IsMapped || !TakesAnyMap))", "if (isRestored && part.IsMapped)"),
+            new Edit(Journals + "Slicing/JournalRouter.cs", "takesMap: !isRestored || TakesAnyMap", "takesMap: true")),
+        Bug("copy is accepted beside its original",
+            new Edit(Journals + "Slicing/CopyCheck.cs", "if (!isServing) return", "if (found.Count >= 0) return")),
+        Bug("snapshot ignores the record",
+            new Edit(Journals + "Snapshots/SnapshotSaver.cs",
+                "actor, CheckAsync, cancellationToken)", "actor, sequenceNr < 0 ? CheckAsync : null, cancellationToken)"),
+            new Edit(Journals + "EventMark.cs",
+                "if (SequenceNr > record.Head) return false;", "if (SequenceNr > record.Head) return true;")),
+        Bug("erasure does not close the id",
+            new Edit(Journals + "Ids/IdEraser.cs",
+                "foreach (var part in chain)\n            if", "foreach (var part in chain.Take(0))\n            if")),
+        Bug("recovery lacks a needed snapshot",
+            new Edit(Journals + "Ids/IdRecovery.cs",
+                "record.NeedsSnapshot && _actor.HasSoughtSnapshot", "record.Head < 0 && _actor.HasSoughtSnapshot")),
+        Bug("append follows any writer",
+            new Edit(Appends + "AppendRun.cs", "isBehind || leavesHole || hasOtherWriter", "isBehind || leavesHole")),
+        Bug("move settles without the records",
+            new Edit(Journals + "Slicing/RecordMover.cs", "if (id.IsValid && slices.Contains", "if (!id.IsValid && slices.Contains")),
+        Bug("import lacks the snapshots",
+            new Edit(Journals + "Exports/JournalImport.cs",
+                "_ids.Values.Any(id => id.Snapshots.Count > 0)", "_ids.Values.Any(id => id.Snapshots.Count < 0)"),
+            new Edit(Journals + "Exports/JournalImport.cs", "id.Record?.NeedsSnapshot == true", "id.Record?.Checksum == 1")),
+        Bug("text to resume from has the returned position",
+            new Edit(Journals + "Slicing/IndexMerge.cs", "isKnown && !HasReturned", "isKnown")),
+        Bug("worker begins at its furthest position",
+            new Edit(Journals + "Projections/WorkerOffsets.cs",
+                "Positions.Min(position => position.GetOffset", "Positions.Max(position => position.GetOffset")),
+        Bug("replaced worker stores its batch",
+            new Edit(Journals + "Projections/WorkerOffsets.cs", "writes.WhenUnchanged(_key, _revision).Put", "writes.Put")),
+    ];
+
+    public static TheoryData<string> Names => GetNames(All);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
+
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) => new(name, edits) { HasOperator = true, Seconds = 10 };
+}

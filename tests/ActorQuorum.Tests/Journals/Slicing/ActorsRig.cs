@@ -1,0 +1,48 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.TestKit.JournalOperators;
+using ActorQuorum.Tests.Common;
+
+namespace ActorQuorum.Tests.Journals.Slicing;
+
+/// <summary>Actors with snapshots on a <see cref="ClustersRig"/>. A state is the list of its events, which are numbers.</summary>
+public abstract class ActorsRig
+{
+    private ulong _restores = 100;
+
+    private protected static string Id => ClustersRig.LateId;
+
+    private protected ClustersRig Rig { get; } = new();
+
+    private protected PersistenceKeys[] Keys { get; set; } = [TestEvents.Keys];
+
+    private protected static async Task<string> FailAsync(Task request) => (await Should.ThrowAsync<QuorumException>(request)).Message;
+
+    private protected PluginProcess Connect(params string[] named) => new(Keys, keys => new(Rig.CreateLinks(named), keys));
+
+    private protected async Task<int[]> RecoverAsync() => (await SimulatedActor.RecoverAsync(Connect(), Id)).State;
+
+    /// <summary>Starts an actor, which stores each event by itself.</summary>
+    private protected async Task<SimulatedActor> PersistAsync(params int[] events)
+    {
+        var actor = await SimulatedActor.RecoverAsync(Connect(), Id);
+        foreach (var next in events) await actor.PersistAsync([.. actor.State, next]);
+        return actor;
+    }
+
+    private protected JournalRig SaveBackup(string cluster) => Rig[cluster].Restore(++_restores);
+
+    private protected async Task RestoreAsync(string cluster, JournalRig backup)
+    {
+        Rig[cluster] = backup;
+        await Rig.AcceptAsync(cluster, "b");
+    }
+
+    private protected void StopFirst() =>
+        Rig.OnRequest = endpoint => _ = endpoint != "first" ? 0 : throw new QuorumException(QuorumError.Stopped, "it is down");
+}
