@@ -88,7 +88,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     {
         var record = new EventRecord(epoch.Number, Id.IsHashed ? persistenceId : "", _events);
         var (head, last, indexValue) = (keys.Head(Id), record.LastSequenceNr, epoch.EncodeIndexValue(lastPosition));
-        txn.Compare.Add(IsFirst ? Txn.ModifiedAt(head, 0) : Txn.HasValue(head, Head.Encode(knownHighest)));
+        txn.Compare.Add(IsFirst ? [Txn.ModifiedAt(head, 0)] : [Txn.HasHeadFrom(head, knownHighest), Txn.HasHeadTo(head, knownHighest)]);
         puts.Add(Txn.Put(head, Head.Encode(last)));
         puts.Add(Txn.Put(keys.Record(Id, last), record.Encode()));
         puts.Add(Txn.Put(keys.IndexKey(null, epoch.Number, Id, last), indexValue));

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 using static ActorQuorum.Etcd.Compare.Types;
@@ -23,14 +24,15 @@ internal static class Txn
     public static Compare CreatedAt(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision };
 
-    public static Compare HasValueBelow(ByteString key, ByteString value) =>
-        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = value };
+    /// <summary>Values compare by their bytes, and a record begins with its head. That of an erasure is above all others.</summary>
+    public static Compare HasHeadTo(ByteString key, long head) =>
+        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = Head.Encode(head + 1) };
 
-    public static Compare HasValueAbove(ByteString key, ByteString value) =>
-        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Greater, Value = value };
-
-    public static Compare HasValue(ByteString key, ByteString value) =>
-        new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Equal, Value = value };
+    public static Compare HasHeadFrom(ByteString key, long head) => new()
+    {
+        Key = key, Target = CompareTarget.Value, Result = CompareResult.Greater,
+        Value = ByteString.CopyFrom([.. Head.Encode(head - 1).Span, .. Enumerable.Repeat(byte.MaxValue, 2 * sizeof(long))]),
+    };
 
     public static RequestOp Get(ByteString key) => new() { RequestRange = new() { Key = key } };
 

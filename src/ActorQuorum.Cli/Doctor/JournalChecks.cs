@@ -87,7 +87,10 @@ internal sealed class JournalChecks(
             var client = connection.Connect(cluster.Name, cluster.Endpoints);
             var members = await new MemberExaminer(client, timeout).ExamineAllAsync();
             List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : judge(client, members)];
-            if (cluster.Endpoints is [var only] && members.Length > 1 && Array.Exists(members, member => member.Address == only))
+
+            // Programs have their own endpoints for the first cluster.
+            var isFoundByMap = cluster.Name != JournalMap.FirstName && members.Length > 1;
+            if (isFoundByMap && cluster.Endpoints is [var only] && Array.Exists(members, member => member.Address == only))
             {
                 checks.Add(new("endpoints"));
                 checks[^1].Fail(

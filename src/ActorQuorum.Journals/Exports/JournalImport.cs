@@ -57,8 +57,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
         await check.FinishAsync(cancellationToken).AnyContext();
         _ids = check.Ids;
-        await new RecordMover(router).SettleAsync(cancellationToken).AnyContext();
-        foreach (var ids in _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).Chunk(IdsAtOnce))
+        var fresh = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
+        foreach (var place in fresh.Select(id => id.Value.Place).DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
+            await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();
+        foreach (var ids in fresh.Chunk(IdsAtOnce))
             await Task.WhenAll(ids.Select(id => BeginAsync(id.Key, id.Value, cancellationToken))).AnyContext();
         IncompleteIds.AddRange(_ids.Where(id => IsIncomplete(id.Value)).Select(id => id.Key));
 

@@ -35,6 +35,7 @@ internal sealed class RecordMover(JournalRouter router)
     public async Task SettleAsync(CancellationToken cancellationToken)
     {
         var view = await router.GetViewAsync(cancellationToken).AnyContext();
+        if (view.Map is null) view = await router.RequireAllAsync(cancellationToken).AnyContext();
         for (var cluster = 0; cluster < view.Map?.Clusters.Length; cluster++) await SettleAsync(cluster, cancellationToken).AnyContext();
     }
 

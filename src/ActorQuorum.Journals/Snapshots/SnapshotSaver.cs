@@ -62,18 +62,14 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         },
         cancellationToken);
 
-    /// <summary>The record must be the same one, without an erasure. Appends may have changed it.</summary>
+    /// <summary>The record must be the same one, with no fewer events and no erasure. Appends may have changed it.</summary>
     private static List<Compare> GetConditions(IdPlace place, KnownSnapshot? previous)
     {
         var (_, part, id, record) = place;
         var head = part.Keys.Head(id);
         if (record.Head == 0)
             return previous?.IsIn(part) == true ? [Txn.CreatedAt(part.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)] : [];
-
-        // Values compare by their bytes, so this also says that the head has not gone back.
-        var justBelow = ByteString.CopyFrom([.. Head.Encode(record.Head - 1).Span, .. Enumerable.Repeat(byte.MaxValue, IdRecord.MaxBytes)]);
-        var erasing = ByteString.CopyFrom(IdRecord.ErasingFormat);
-        return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasValueAbove(head, justBelow), Txn.HasValueBelow(head, erasing)];
+        return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasHeadFrom(head, record.Head), Txn.HasHeadTo(head, long.MaxValue - 1)];
     }
 
     /// <summary>No transaction spans two clusters. So a snapshot whose id was erased during the save is taken back.</summary>

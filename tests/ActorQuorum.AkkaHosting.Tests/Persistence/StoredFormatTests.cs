@@ -36,7 +36,7 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
     public async Task Without_the_append_command_the_plugins_write_the_documented_bytes()
     {
         var (node, writes) = (new InterceptedNode(Shared.Node), 0);
-        node.OnWrite = send => ++writes <= 2 ? throw new QuorumException(QuorumError.UpgradeNeeded, "") : send();
+        node.OnWrite = send => ++writes <= 3 ? throw new QuorumException(QuorumError.UpgradeNeeded, "") : send();
         await using var older = new PluginSystem(node.Store, Plugins.KeyPrefix);
         await older.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
         await Plugins.SaveAsync("a", 2, "hi"u8.ToArray(), new DateTime(300, DateTimeKind.Utc));
@@ -50,6 +50,23 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
 
         static IPersistentRepresentation Event(int number, string text) =>
             new Persistent(new Tagged(Encoding.UTF8.GetBytes(text), ["t"]), number, "a", "m", writerGuid: "w");
+    }
+
+    [Fact]
+    public void A_record_and_the_basis_of_a_snapshot_have_the_documented_bytes()
+    {
+        var writer = new StoredEvent(2, 0, "w", "", [], default).Writer;
+        var record = new IdRecord(Head: 9, writer)
+        {
+            DeletedTo = 2, DeletedWriter = 1, NeedsSnapshot = true, ImportedTo = 4, SnapshotClusters = 5, Earlier = new(0, 3, 6, 7),
+        };
+        var bytes = Parse("01 0000000000000009 f20c3f36  02 00000001 01 04 05  01 03 00000006 07");
+        var manifest = new SnapshotManifest(new(300, DateTimeKind.Utc), new(4, "", [])) { Basis = new(2, writer), Journal = "j" };
+
+        record.Encode().ShouldBe(bytes);
+        IdRecord.Decode([], bytes, createdAt: 0).ShouldBe(record);
+        (IdRecord.None with { IsErasing = true }).Encode().ShouldBe(Parse("02 0000000000000000"));
+        manifest.Encode().ToByteArray().ShouldBe(Parse("01 ac02 01 04 00 00 00  02 f20c3f36 016a"));
     }
 
     [Fact]

@@ -168,19 +168,19 @@ public sealed class AppendTests
         cluster.RunUntilConverged();
         foreach (var node in cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
         var start = cluster.Now;
-        RestartTwoAndTrim().ShouldBe(QuorumError.UpgradeNeeded);
+        RestartTwoAndErase().ShouldBe(QuorumError.UpgradeNeeded);
         (cluster.Now - start).ShouldBeLessThan(TimeSpan.FromSeconds(2));
 
         cluster.Restart(cluster.Nodes[2]);
         cluster.RunUntil(() => cluster.Nodes.All(node => node.Level == FeatureLevel.Current), "the level has risen");
-        RestartTwoAndTrim().ShouldBeNull();
+        RestartTwoAndErase().ShouldBeNull();
 
-        QuorumError? RestartTwoAndTrim()
+        QuorumError? RestartTwoAndErase()
         {
             foreach (var node in cluster.Nodes) cluster.Crash(node);
             foreach (var node in cluster.Nodes.Take(2)) cluster.Restart(node);
-            var trim = new RecordTrim(TestEvents.Keys, KeyName.Of("a"), LastSequenceNr: 2, ToSequenceNr: 1);
-            var command = Command.Encode(CommandKind.TrimEvents, trim.Encode().Written, Caller.Process);
+            var change = new JournalChange(TestEvents.Keys, ShareId: 0, new IdErasure(KeyName.Of("a"), IsForOwner: true));
+            var command = Command.Encode(CommandKind.ChangeJournal, change.Encode().Written, Caller.Process);
             var request = cluster.Send(cluster.Nodes[0], RequestKind.Command, Consistency.Linearizable, command);
             cluster.RunUntil(() => request.IsEnded, "the command ends");
             return request.Error;

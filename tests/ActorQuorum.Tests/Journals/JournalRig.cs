@@ -48,7 +48,6 @@ internal sealed class JournalRig : IStoreGateway
     {
         var copy = new JournalRig { ClusterId = clusterId, Now = Now };
         copy.Disk.Import(StateStream.Of(Disk.Store));
-        copy.Disk.Apply(SkipCommand.Encode(new(Target: (long)clusterId << 20, Fallback: 2)));
         return copy;
     }
 

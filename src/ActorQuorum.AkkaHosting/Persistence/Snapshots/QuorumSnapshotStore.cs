@@ -47,7 +47,11 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         {
             if (await snapshots.LoadAsync(actor, Convert(criteria), cancellationToken).ConfigureAwait(false) is not var (found, payload))
                 return null;
+
+            // With snapshot-is-optional, Akka goes on without a snapshot that cannot be read.
+            actor.Snapshot = null;
             var state = payload.Deserialize(_system, "snapshot", persistenceId, found.SequenceNr);
+            actor.Snapshot = found;
             return new SelectedSnapshot(new(persistenceId, found.SequenceNr, found.Timestamp), state);
         });
     }

@@ -39,7 +39,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await RefuseAsync("journal grow second 127.0.0.1:1")).ShouldContain("Choose another name");
         (await RefuseAsync($"journal grow third {Second.Endpoints}")).ShouldContain("lead to cluster 'second'");
         (await RefuseAsync($"journal grow second {Second.Endpoints} --relieve first")).ShouldContain("--relieve has no effect");
-        (await RefuseAsync($"journal accept second {First.Endpoints} --yes")).ShouldContain("'second' still serves");
+        (await RefuseAsync($"journal accept second {First.Endpoints} --yes")).ShouldContain("'second' is swapped");
         (await RefuseAsync("journal erase bob --yes --key-prefix typo")).ShouldContain("'typo' is empty");
         (await RunAsync("journal erase nobody --yes")).ShouldStartWith("'nobody' had no events");
 
@@ -85,7 +85,9 @@ public sealed class JournalClusterTests : IAsyncLifetime
     public async Task A_login_goes_only_where_the_operator_has_allowed_it_and_the_doctor_misses_members_in_the_map()
     {
         await ImportAsync(Line("bob", 1, "b"));
-        await CliProcess.SucceedAsync("journal", "grow", "second", Second.Endpoints, "--endpoints", First.Nodes[0].ClientAddress);
+        await RunAsync("journal grow second", Second.Endpoints);
+        await CliProcess.SucceedAsync(
+            "journal", "grow", "half", First.Nodes[0].ClientAddress, "--key-prefix", "other", "--endpoints", Second.Endpoints);
         foreach (var line in new[] { "user add root:secret", "user grant-role root root", "auth enable" })
             await CliProcess.SucceedAsync([.. line.Split(), "--endpoints", Second.Endpoints]);
 
@@ -95,7 +97,8 @@ public sealed class JournalClusterTests : IAsyncLifetime
 
         var doctor = (await CliProcess.RunAsync("doctor", "--user", "root:secret", "--endpoints", First.Endpoints)).Output;
         doctor.ShouldContain("second (it needs a login");
-        doctor.ShouldContain("knows only one of 2 members");
+        (await CliProcess.RunAsync("doctor", "--user", "root:secret", "--endpoints", Second.Endpoints)).Output
+            .ShouldContain("knows only one of 2 members");
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.JournalOperators;
 using ActorQuorum.Tests.Common;
 
@@ -35,7 +36,13 @@ public abstract class ActorsRig
         return actor;
     }
 
-    private protected JournalRig SaveBackup(string cluster) => Rig[cluster].Restore(++_restores);
+    /// <summary>Returns the cluster that a restore of today's backup would give.</summary>
+    private protected JournalRig SaveBackup(string cluster)
+    {
+        var restored = Rig[cluster].Restore(++_restores);
+        restored.Disk.Apply(SkipCommand.Encode(new(Target: (long)_restores << 20, Fallback: 2)));
+        return restored;
+    }
 
     private protected async Task RestoreAsync(string cluster, JournalRig backup)
     {

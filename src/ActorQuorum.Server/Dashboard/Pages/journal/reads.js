@@ -72,7 +72,7 @@ export async function readIds(root, after, signal) {
   return entries.map((entry, i) => ({
     name: names[i],
     id: openValue(entry.value).text(),
-    highest: toNumber(atob(answers[3 * i].kvs?.[0].value ?? '').slice(1)),
+    highest: toNumber(atob(answers[3 * i].kvs?.[0].value ?? '').slice(1, 9)),
     writes: answers[3 * i + 1].count ?? 0,
     snapshots: answers[3 * i + 2].count ?? 0,
   }));
@@ -87,7 +87,7 @@ export async function readIds(root, after, signal) {
  */
 export async function readOfId(root, name, before, signal) {
   const [head] = await readRange(`${root}h${name}`, '', {}, signal);
-  const [prefix, end] = [`${root}e${name}`, before?.position ?? toNumber(head?.value.slice(1) ?? '') + 1n];
+  const [prefix, end] = [`${root}e${name}`, before?.position ?? toNumber(head?.value.slice(1, 9) ?? '') + 1n];
   const start = await findStart(prefix, 8, end, signal);
   const keys = await readRange(start, prefixEnd(prefix), {limit: pageSize + 2, keys_only: true}, signal);
   const records = keys.reverse().map(({key, created}) => ({record: key.slice(root.length + 1), offset: null, revision: created}));
