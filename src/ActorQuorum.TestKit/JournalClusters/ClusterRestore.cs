@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Appends;
 using static ActorQuorum.TestKit.JournalClusters.ClusterSet;
 using static ActorQuorum.TestKit.JournalClusters.EventLedger;
 

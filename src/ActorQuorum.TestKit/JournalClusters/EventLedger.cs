@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.TestKit.JournalClusters;
 

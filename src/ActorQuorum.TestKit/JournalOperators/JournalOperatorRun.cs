@@ -1,4 +1,3 @@
-using ActorQuorum.TestKit.JournalClusters;
 using static ActorQuorum.TestKit.JournalClusters.EventLedger;
 
 namespace ActorQuorum.TestKit.JournalOperators;

@@ -1,10 +1,8 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.TestKit.JournalOperators;
 

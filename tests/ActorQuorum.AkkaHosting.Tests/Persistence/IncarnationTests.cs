@@ -1,5 +1,4 @@
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Common;
 using Akka.Actor;
 using Akka.Persistence;
 

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using System.Globalization;
-using ActorQuorum.Tests.Common;
 using Akka.Hosting;
 using Akka.Persistence.Journal;
 using Microsoft.Extensions.DependencyInjection;

@@ -3,7 +3,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.StateMachine.Watches;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Query;

@@ -4,7 +4,6 @@ using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

@@ -1,9 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;

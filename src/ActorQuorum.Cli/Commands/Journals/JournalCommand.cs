@@ -7,7 +7,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Appends;
 using Command = System.CommandLine.Command;
 
 namespace ActorQuorum.Cli.Commands.Journals;

@@ -4,7 +4,6 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

@@ -1,13 +1,6 @@
-using ActorQuorum.Commands;
-using ActorQuorum.Journals;
-using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.JournalOperators;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Ids;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 

@@ -1,13 +1,9 @@
-using ActorQuorum.Commands;
-using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.JournalOperators;
-using ActorQuorum.Tests.Common;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 
