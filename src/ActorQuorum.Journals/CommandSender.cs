@@ -23,8 +23,8 @@ internal static class CommandSender
             var result = await store.SendAsync(kind, request.Written, cancellationToken).AnyContext();
             if (result.Code == Refusal.UnknownCommand.Code) return null;
 
-            // An earlier release takes the new flag of an append for a mistake.
-            var isMalformed = result.Error == Refusal.MalformedMessage.Error;
+            // An earlier release takes the new flag of an append for a mistake. The cluster's name can precede that error.
+            var isMalformed = result.Error?.EndsWith(Refusal.MalformedMessage.Error!, StringComparison.Ordinal) == true;
             if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
             return QuorumStore.EnsureSuccess(result).Payload;
         }

@@ -34,7 +34,7 @@ internal static class RecordErrors
 
     public static QuorumException MissingSnapshot(long deletedTo) => Refuse(
         $"the events up to {deletedTo} are deleted, and the snapshot that replaced them is missing. A restore may have lost it. "
-        + "Import the id from a backup that has it, or erase the id");
+        + "Check the key prefix of the snapshot store. Otherwise import the id from a backup that has the snapshot, or erase the id");
 
     public static QuorumException ForeignSnapshot(long sequenceNr) => Refuse(
         $"the snapshot {sequenceNr} was made from other events than the journal has, before an erasure or a restore. "

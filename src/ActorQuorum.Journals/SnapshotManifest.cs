@@ -17,6 +17,9 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
     /// <summary>The key prefix of that journal.</summary>
     public string Journal { get; init; } = "";
 
+    /// <summary>The persistence id if the key has only its hash, and the snapshot has a basis. Otherwise empty.</summary>
+    public string LongId { get; init; } = "";
+
     public static SnapshotManifest Decode(KeyValue entry)
     {
         var reader = new PackedReader(entry);
@@ -25,7 +28,7 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var manifest = new SnapshotManifest(timestamp, payload);
         if (reader.Number() is var bytes and > 0) manifest = manifest with { Upload = reader.Id(), ChunkedBytes = checked((int)bytes) };
         if (reader.IsAtEnd) return manifest;
-        manifest = manifest with { Basis = new(reader.Number(), reader.Mark()), Journal = reader.Text() };
+        manifest = manifest with { Basis = new(reader.Number(), reader.Mark()), Journal = reader.Text(), LongId = reader.Text() };
         return PersistenceKeys.IsName(manifest.Journal) ? manifest : throw reader.Damaged();
     }
 
@@ -34,7 +37,7 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var writer = new PackedWriter().Number(Timestamp.Ticks).Number((int)Timestamp.Kind)
             .Number((uint)Payload.SerializerId).Text(Payload.Manifest).Bytes(Payload.Bytes).Number(ChunkedBytes);
         if (Upload is { } upload) writer.Bytes(upload.ToByteArray(bigEndian: true));
-        if (Basis is { } basis) writer.Number(basis.SequenceNr).Mark(basis.Writer).Text(Journal);
+        if (Basis is { } basis) writer.Number(basis.SequenceNr).Mark(basis.Writer).Text(Journal).Text(LongId);
         return writer.ToValue();
     }
 }

@@ -15,7 +15,7 @@ public sealed class JournalBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("restored journal continues its offsets",
             new Edit(Append, "issued.ClusterId != batch.ClusterId", "issued.ClusterId == 0"),
             new Edit(Append, "Math.Max(batch.Time,", "Math.Max(0,")) with { Faults = ["Solo"] },
-        Bug("append accepted after a hole", new Edit(Append, "(head ?? 0) < record.KnownHighest", "head < 0"))
+        Bug("append accepted after a hole", new Edit(Append, "head < record.KnownHighest", "head < 0"))
             with { Faults = ["Restore"] },
     ];
 

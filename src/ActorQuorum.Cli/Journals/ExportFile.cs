@@ -19,10 +19,12 @@ internal static class ExportFile
         var output = new EventOutput(stream, OutputFormat.Json, hasOffsets: true, isExact: true);
         (long Events, long Snapshots) counts = default;
         var isEmpty = true;
+        ExportedRecord? record = null;
         await foreach (var item in id is null ? export.ReadAllAsync(default) : export.ReadIdAsync(id, default))
         {
             output.Write(item);
             isEmpty = false;
+            record = item as ExportedRecord ?? record;
             if (item is ExportedEvent) counts.Events++;
             if (item is ExportedSnapshot) counts.Snapshots++;
         }
@@ -30,11 +32,18 @@ internal static class ExportFile
         if (id is not null && isEmpty)
             throw new CommandFailedException(ExitCode.Failed, $"'{EventOutput.Name(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
+        if (id is not null && counts.Snapshots == 0 && record is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
+        {
+            ErrorLine.Write(
+                $"The file has only {counts.Events} of the events 1 to {deleted + counts.Events}, and no snapshots. "
+                + "The others are deleted.");
+        }
+
         foreach (var (name, problem) in export.Problems.OrderBy(pair => pair.Key, StringComparer.Ordinal).Take(MaxWarnings))
             ErrorLine.Write($"The file lacks the state of '{EventOutput.Name(name)}': {problem.TrimEnd('.')}.");
         if (export.Problems.Count > MaxWarnings) ErrorLine.Write($"Ids with such problems: {export.Problems.Count}.");
-        if (!export.Problems.IsEmpty && snapshots.Router == router)
-            ErrorLine.Write("If the snapshot store has its own key prefix, export again with --snapshot-prefix.");
+        if (snapshots.Router != router && id is null && counts.Snapshots == 0)
+            ErrorLine.Write($"There are no snapshots under the key prefix '{snapshots.Router.Keys.Prefix}'. Check --snapshot-prefix.");
         return counts;
     }
 }

@@ -52,6 +52,12 @@ internal sealed class JournalConnection : IDisposable
         return connection;
     }
 
+    /// <summary>The cluster that the command's endpoints lead to.</summary>
+    public QuorumStore EntryStore => _entry.Store();
+
+    /// <summary>Opens another journal of the same clusters.</summary>
+    public Task<JournalConnection> OpenOtherAsync(PersistenceKeys keys) => OpenAsync(_entry, keys, _given, takesAnyMap: false);
+
     /// <summary>Returns the client of a cluster. It ends with this connection.</summary>
     public EtcdClient Connect(string name, IReadOnlyList<string> recorded)
     {

@@ -16,6 +16,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 {
     private const int IdsAtOnce = 16;
     private const int MaxAttempts = 10;
+    private const string UnknownText = "this is the SHA-256 hash of a long id that has only older snapshots. Export that id by its name";
 
     private readonly ChainReader _reader = new(router, isUrgent: false);
     private readonly Dictionary<string, Progress> _ids = [];
@@ -58,10 +59,17 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         var hashed = _ids.Keys.Select(KeyName.Of).Where(id => id.IsHashed).Select(id => new Bytes(id.Memory)).ToHashSet();
         await foreach (var id in new SlicedBrowser(snapshots.Router).ListSnapshotIdsAsync().AnyContext())
         {
-            if (id.Text is { } text) _ids.TryAdd(text, new());
-            else if (!hashed.Contains(new(id.Memory)))
-                Problems[Convert.ToHexStringLower(id.Span)] = "a long id has only snapshots, which lack its text. Export that id by itself";
+            if (id.IsHashed && hashed.Contains(new(id.Memory))) continue;
+            if ((id.Text ?? await FindLongIdAsync(id).AnyContext()) is { } text) _ids.TryAdd(text, new());
+            else Problems[Convert.ToHexStringLower(id.Span[1..])] = UnknownText;
         }
+    }
+
+    private async Task<string?> FindLongIdAsync(KeyName id)
+    {
+        var listed = await snapshots.Router.RunAsync(view => snapshots.ListLightAsync(view, id, SnapshotCriteria.All, default), default)
+            .AnyContext();
+        return listed.Select(next => next.Manifest.LongId).FirstOrDefault(text => text.Length > 0);
     }
 
     /// <summary>A restored cluster can have events in its index that are no longer the id's.</summary>
@@ -100,6 +108,12 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var hasBegunAgain = later.Part == place.Part && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
             if (hasBegunAgain || later.Record.Head < record.Head) throw Fail(persistenceId, RecordErrors.Changed());
             var lacksSnapshot = record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo;
+            if (lacksSnapshot && await _reader.IsSnapshotDeletedAsync(place, cancellationToken).AnyContext())
+            {
+                lacksSnapshot = false;
+                record = record with { NeedsSnapshot = false };
+            }
+
             var isOvertaken = later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && later.Record != record);
             place = later;
             if (isOvertaken) continue;

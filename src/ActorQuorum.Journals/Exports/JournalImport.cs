@@ -38,7 +38,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
     public long Snapshots { get; private set; }
 
-    /// <summary>The ids that lack events at their start or between two lines, without a record that explains it.</summary>
+    /// <summary>The ids that lack events at their start or between two lines, and a snapshot in their place.</summary>
     public List<string> IncompleteIds { get; } = [];
 
     /// <summary>The ids with snapshots whose events were edited in the file.</summary>
@@ -74,8 +74,11 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         }
     }
 
-    private static bool IsIncomplete(ImportedId id) =>
-        id.HasGap || (id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head;
+    private static bool IsIncomplete(ImportedId id)
+    {
+        var missingTo = Math.Max(id.DeletedTo, id.First?.Event.SequenceNr - 1 ?? 0);
+        return id.HasGap || (missingTo > id.Place.Record.Head && !id.Snapshots.Exists(number => number >= missingTo));
+    }
 
     private QuorumException HasChanged() => new(QuorumError.Refused, $"{Source} has changed during the import. Run it again.");
 
@@ -166,7 +169,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (isStored || !id.Keeps(sequenceNr) || !(id.IsOwn || isConfirmed)) continue;
             var fitted = whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
             if (id.IsEdited && fitted is { } mark) fitted = mark with { Writer = 0 };
-            var manifest = whole with { Basis = fitted, Journal = router.Keys.Prefix };
+            var manifest = whole with { Basis = fitted, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
             var saver = new SnapshotSaver(snapshots);
             await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();
             count++;

@@ -59,14 +59,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 
         if (!place.IsAtOwner) return;
         await DeleteInAsync(place.Part, step, isRecorded || to <= place.Record.DeletedTo, cancellationToken).AnyContext();
-        var release = new IdRelease(_id, place.Record.CreatedAt)
-        {
-            HasNoEarlierEvents = isRecorded && place.Record.Earlier?.Head <= to,
-
-            // The actor has deleted its last snapshot meanwhile, on purpose.
-            UnneededAt = snapshot is not null && actor!.Snapshot is null ? to : 0,
-        };
-        if (release.HasNoEarlierEvents || release.UnneededAt > 0) await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+        if (!isRecorded || !(place.Record.Earlier?.Head <= to)) return;
+        var release = new IdRelease(_id, place.Record.CreatedAt) { HasNoEarlierEvents = true };
+        await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
     private async Task DeleteInAsync(JournalPart part, IdDelete step, bool isRecorded, CancellationToken cancellationToken)

@@ -40,29 +40,36 @@ internal sealed class IdRecovery
     {
         var record = _place.Record;
         var start = Math.Max(Math.Min(from, _unchecked?.SequenceNr ?? from), record.DeletedTo + 1);
-        var last = new EventMark(start - 1, Writer: 0);
+        var first = Math.Max(start, from);
+        var last = new EventMark(first - 1, Writer: 0);
         var lacksStart = false;
         var hasGap = false;
         await foreach (var page in _reader.ReadAsync(_place, start, to, cancellationToken).AnyContext())
         {
+            if (_unchecked is { } basis && page.Exists(basis.Contradicts)) throw RecordErrors.ForeignSnapshot(basis.SequenceNr);
+            if (page.Exists(next => next.SequenceNr == _unchecked?.SequenceNr)) _unchecked = null;
+            page.RemoveAll(next => next.SequenceNr < from);
             foreach (var next in page)
             {
-                if (_unchecked?.Contradicts(next) == true) throw RecordErrors.ForeignSnapshot(_unchecked.Value.SequenceNr);
-                lacksStart |= last.SequenceNr < start && next.SequenceNr > start;
+                lacksStart |= last.SequenceNr < first && next.SequenceNr > first;
                 hasGap |= next.SequenceNr != last.SequenceNr + 1;
                 last = new(next.SequenceNr, next.Writer);
             }
 
-            page.RemoveAll(next => next.SequenceNr < from);
             yield return page;
         }
 
-        if (start > to) yield break;
+        if (first > to) yield break;
 
         // Events without a gap that end with the record's writer are its events. Any others may have changed during the reads.
         var isProven = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == 0 || record.Writer == last.Writer);
-        if (!isProven && await _reader.HasChangedAsync(_place, cancellationToken).AnyContext()) throw RecordErrors.Changed();
-        if (lacksStart || last.SequenceNr < start) await CheckNotesAsync(start, cancellationToken).AnyContext();
+        if (!isProven || _unchecked is not null)
+        {
+            var now = await _reader.ReadAgainAsync(_place, first, cancellationToken).AnyContext() ?? throw RecordErrors.Changed();
+            if (_unchecked?.IsIn(now) == false) throw RecordErrors.ForeignSnapshot(_unchecked.Value.SequenceNr);
+        }
+
+        if (lacksStart || last.SequenceNr < first) await CheckNotesAsync(first, cancellationToken).AnyContext();
         _actor.OnReplayed(last);
     }
 
@@ -81,12 +88,17 @@ internal sealed class IdRecovery
         var record = _place.Record;
         var snapshot = _actor.Snapshot;
         if (record.Head < record.ImportedTo) throw RecordErrors.Importing(record);
-        if (record.NeedsSnapshot && _actor.HasSoughtSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo)
+        var lacksSnapshot = record.NeedsSnapshot && _actor.HasSoughtSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo;
+        if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
             throw RecordErrors.MissingSnapshot(record.DeletedTo);
         if (snapshot?.Basis is not { } basis) return;
 
+        // The program has changed to a new journal, and has kept its snapshots.
+        if (record.Head == 0 && snapshot.Journal != _place.Part.Keys.Prefix) return;
+
         // A replay that follows anyway reads the event without a further request.
-        if (basis.IsIn(record) is null && snapshot.SequenceNr < record.Head) _unchecked = basis;
+        var isReplayed = snapshot.SequenceNr < record.Head && basis.SequenceNr > (record.Earlier?.Head ?? 0);
+        if (basis.IsIn(record) is null && isReplayed) _unchecked = basis;
         else if (!await _reader.HasAsync(_place, basis, cancellationToken).AnyContext())
             throw RecordErrors.ForeignSnapshot(snapshot.SequenceNr);
     }

@@ -23,8 +23,12 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>Whether the actor has asked for its latest snapshot, so that it would have got any.</summary>
     public bool HasSoughtSnapshot { get; set; }
 
-    /// <summary>The snapshot that the actor has loaded or saved last, unless it has deleted it.</summary>
-    public KnownSnapshot? Snapshot { get; set; }
+    /// <summary>The snapshot that the actor has loaded or saved last, unless this process has deleted it.</summary>
+    public KnownSnapshot? Snapshot
+    {
+        get => field is { } known && known.Deleted?.Contains(persistenceId, known) != true ? known : null;
+        set;
+    }
 
     public long Head => _tip.Head;
 

@@ -15,6 +15,12 @@ namespace ActorQuorum.Journals.Ids;
 internal sealed record KnownSnapshot(
     JournalRouter Router, int Cluster, long SequenceNr, DateTime Timestamp, long CreatedAt, EventMark? Basis)
 {
+    /// <summary>The key prefix of the journal that has <see cref="Basis"/>.</summary>
+    public string Journal { get; init; } = "";
+
+    /// <summary>What this process has deleted for somebody other than the actors, or null.</summary>
+    public DeletedSnapshots? Deleted { get; init; }
+
     public JournalPart Part => Router.Current!.Parts[Cluster];
 
     public bool IsIn(JournalPart part) => part.Keys.Prefix == Router.Keys.Prefix && part.Name == Part.Name;

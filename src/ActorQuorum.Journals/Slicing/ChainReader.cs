@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 
@@ -31,7 +32,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     {
         var chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
         if (chain.Problem is { } problem && !ToleratesHoles)
-            throw await HasChangedAsync(place, cancellationToken).AnyContext() ? RecordErrors.Changed() : problem;
+            throw await ReadAgainAsync(place, from, cancellationToken).AnyContext() is null ? RecordErrors.Changed() : problem;
         await foreach (var page in ReadAsync(place.Id, chain, cancellationToken).AnyContext()) yield return page;
     }
 
@@ -56,12 +57,29 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         },
         cancellationToken);
 
-    /// <summary>Whether events have been stored, deleted or erased since a record was read.</summary>
-    public async Task<bool> HasChangedAsync(IdPlace place, CancellationToken cancellationToken)
+    /// <summary>Reads a record again. Returns null unless its events from a number on are the same, apart from new ones.</summary>
+    public async Task<IdRecord?> ReadAgainAsync(IdPlace place, long from, CancellationToken cancellationToken)
     {
         var before = place.Record;
         var now = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
-        return now.IsErasing || now.Head != before.Head || now.Writer != before.Writer || now.DeletedTo != before.DeletedTo;
+        var hasLostSome = now.IsErasing || now.Head < before.Head || (now.DeletedTo != before.DeletedTo && now.DeletedTo >= from);
+        return hasLostSome || now.Writer != before.Writer ? null : now;
+    }
+
+    /// <summary>Whether the snapshot that replaces the deleted events is missing by no fault, because somebody has deleted it.</summary>
+    public async Task<bool> IsSnapshotDeletedAsync(IdPlace place, CancellationToken cancellationToken)
+    {
+        if (!place.Record.IsSnapshotBeside || !place.IsAtOwner) return false;
+        var replacements = place.Part.Keys.Snapshots(place.Id, place.Record.DeletedTo);
+        var found = await router.RunAsync(
+            async view =>
+            {
+                var owner = view.GetOwner(place.Id);
+                var reads = await ConfirmedReads.OpenAsync(router, view, owner, isUrgent, cancellationToken).AnyContext();
+                return owner.Name != place.Part.Name || await reads.Reader.CountAsync(replacements, cancellationToken).AnyContext() > 0;
+            },
+            cancellationToken).AnyContext();
+        return !found && await ReadAgainAsync(place, from: 0, cancellationToken).AnyContext() is not null;
     }
 
     /// <summary>Whether the id's events include this one. It asks a cluster only if the record cannot tell.</summary>
@@ -70,8 +88,14 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         if (wanted.IsIn(place.Record) is { } known) return known;
         var chain = await FindChainAsync(place, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
 
-        // The record of a moved id can lack the mark that a lost cluster could have confirmed.
-        if (chain.Problem is not null) return place.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
+        if (chain.Problem is not null)
+        {
+            // The event may have just been deleted. And the record of a moved id can lack the mark that would have confirmed it.
+            var now = await ReadAgainAsync(place, wanted.SequenceNr + 1, cancellationToken).AnyContext();
+            if (now?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(now) == true;
+            return place.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
+        }
+
         await foreach (var page in ReadAsync(place.Id, chain, cancellationToken).AnyContext())
             if (page.Exists(wanted.Contradicts))
                 return false;

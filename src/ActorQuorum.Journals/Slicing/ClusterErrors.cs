@@ -10,7 +10,9 @@ internal static class ClusterErrors
         + $"before it joined. Check its endpoints. To continue without what it has lost, run {Accept(part)}");
 
     public static QuorumException OtherJournal(JournalPart part) =>
-        Refuse(part, $"belongs to another journal with the key prefix '{part.Keys.Prefix}'. Check its endpoints");
+        Refuse(
+            part, $"belongs to another journal with the key prefix '{part.Keys.Prefix}'. Check its endpoints. "
+            + "After `aq journal restore`, restart this program");
 
     public static QuorumException Swapped(JournalPart part, JournalMap map, JournalShare found) => Refuse(
         part, map.Find(found.Id) is >= 0 and var other

@@ -158,6 +158,13 @@ internal sealed class RecordMover(JournalRouter router)
         var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext()).Reader;
         var (listed, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
         var persistenceId = id.Text ?? (listed is null ? "" : new PackedReader(listed).Text());
+        if (record.IsSnapshotBeside)
+        {
+            // The snapshot stays behind. If it is gone, a note tells whether a newer one has replaced it since the seal.
+            var (note, _) = await reader.GetAsync(part.Keys.Note(id), cancellationToken).AnyContext();
+            record = record with { IsSnapshotBeside = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || note is not null };
+        }
+
         if (record.Earlier?.Head == record.Head) return (persistenceId, record);
 
         var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();

@@ -19,9 +19,14 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
 
     public JournalRouter Router => router;
 
+    public DeletedSnapshots Deleted { get; } = new();
+
     public JournalRouter GetJournal(string keyPrefix) => keyPrefix == router.Keys.Prefix ? router : getJournal(keyPrefix);
 
     public StoredSnapshots Open(JournalPart part) => _parts.GetOrAdd(part, static (part, chunkBytes) => new(part, chunkBytes), chunkBytes);
+
+    public KnownSnapshot ToKnown(int cluster, long sequenceNr, long createdAt, SnapshotManifest manifest) =>
+        new(router, cluster, sequenceNr, manifest.Timestamp, createdAt, manifest.Basis) { Journal = manifest.Journal, Deleted = Deleted };
 
     /// <summary>Returns the match from the newest cluster that has one, and tells the actor's incarnation.</summary>
     public Task<(KnownSnapshot Snapshot, Payload Payload)?> LoadAsync(
@@ -85,7 +90,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             if (await FindAsync(view, id, criteria, cancellationToken).AnyContext() is not var (part, sequenceNr, createdAt, _, manifest))
                 return null;
             if (await Open(part).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
-                return (new(router, view.Parts.IndexOf(part), sequenceNr, manifest.Timestamp, createdAt, manifest.Basis), payload);
+                return (ToKnown(view.Parts.IndexOf(part), sequenceNr, createdAt, manifest), payload);
             if (attempt < MaxLoadAttempts) continue;
             throw new InvalidDataException(
                 $"Snapshot {sequenceNr} of '{persistenceId}' is incomplete: delete it, or restore it from a backup.");
@@ -107,7 +112,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             var place = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
 
             // A late save can have put an older snapshot into a newer cluster.
-            if (criteria == SnapshotCriteria.All && place.Record.NeedsSnapshot && listed.SequenceNr < place.Record.DeletedTo) continue;
+            var isTooOld = place.Record is { NeedsSnapshot: true, IsSnapshotBeside: false } && listed.SequenceNr < place.Record.DeletedTo;
+            if (isTooOld && criteria == SnapshotCriteria.All) continue;
             if (isBesideRecord || place.Record.Head == 0) return listed;
             if (await reader.HasAsync(place, basis, cancellationToken).AnyContext()) return listed;
         }

@@ -22,21 +22,24 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         async view =>
         {
             var doomed = await snapshots.ListLightAsync(view, _id, criteria, cancellationToken).AnyContext();
-            var kept = actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
-            if (kept is null && doomed.Count > 0 && actor?.Journal is not null)
-                await actor.RequireCurrentAsync(view: null, cancellationToken).AnyContext();
+            var kept = FindKept(criteria);
+            var takesNewest = doomed.Exists(listed => listed.SequenceNr >= (kept?.SequenceNr ?? 0));
+            if (takesNewest && actor?.Journal is not null) await actor.RequireCurrentAsync(view: null, cancellationToken).AnyContext();
             if (kept is null) actor?.Snapshot = null;
-            if (kept is null) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
+            if (actor is null) doomed.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
+            if (takesNewest) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
 
             // The oldest cluster goes first, so that an interruption uncovers no older snapshot.
             foreach (var cluster in doomed.GroupBy(listed => listed.Part).Reverse())
                 await DeleteInAsync(view, cluster.Key, cluster, kept, cancellationToken).AnyContext();
 
-            // A delete of events may have relied on these snapshots meanwhile.
-            if (kept is null) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
             return true;
         },
         cancellationToken);
+
+    /// <summary>Returns the snapshot that the actor goes on relying on. Without one, no delete of events may run meanwhile.</summary>
+    public KnownSnapshot? FindKept(SnapshotCriteria criteria) =>
+        actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
 
     private async Task DeleteInAsync(
         JournalView view, JournalPart part, IEnumerable<ListedSnapshot> doomed, KnownSnapshot? kept, CancellationToken cancellationToken)

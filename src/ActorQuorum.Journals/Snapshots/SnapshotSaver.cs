@@ -23,7 +23,10 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
     {
         var id = KeyName.Of(persistenceId);
         if (actor?.Journal is not { } journal) return SaveAsync(id, sequenceNr, whole, actor, check: null, cancellationToken);
-        var manifest = whole with { Basis = actor.FindBasis(sequenceNr), Journal = journal.Keys.Prefix };
+        var manifest = whole with
+        {
+            Basis = actor.FindBasis(sequenceNr), Journal = journal.Keys.Prefix, LongId = id.IsHashed ? persistenceId : "",
+        };
         return SaveAsync(id, sequenceNr, manifest, actor, CheckAsync, cancellationToken);
 
         async Task<IdPlace> CheckAsync()
@@ -57,7 +60,7 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
 
             // A cluster without a share takes any transaction.
             if (owner.IsMapped) await _router.VerifyAsync(owner, cancellationToken).AnyContext();
-            actor?.Snapshot = new(_router, view.Parts.IndexOf(owner), sequenceNr, whole.Timestamp, createdAt.Value, whole.Basis);
+            actor?.Snapshot = snapshots.ToKnown(view.Parts.IndexOf(owner), sequenceNr, createdAt.Value, whole);
             return true;
         },
         cancellationToken);

@@ -11,7 +11,7 @@ public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
     public async Task An_actor_that_outlives_its_erasure_stores_nothing_beside_the_new_life()
     {
         var old = Start();
-        await AskAsync(old, 'a', 'b');
+        await AskAsync(old, 'a', 'b', "load");
         await new JournalAdmin(Plugins.System).EraseAsync("id").InTime();
 
         (await AskAsync(old, "save")).ShouldBeOfType<SaveSnapshotFailure>();
@@ -26,20 +26,42 @@ public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
     [Fact]
     public async Task A_recovery_fails_without_the_snapshot_that_replaced_its_events_unless_the_actor_has_deleted_it()
     {
-        var actor = Start();
-        await AskAsync(actor, 'a', 'b', "save", "delete", 'c');
-        (await AskAsync(Start(), "get")).ShouldBe("abc");
-        var snapshots = StoreRange.StartingWith($"{Plugins.Root}s");
+        var settings = $"akka.persistence.snapshot-store.actorquorum.key-prefix = {Plugins.KeyPrefix}-own";
+        await using var plugins = new PluginSystem(Shared.Store, Plugins.KeyPrefix, settings);
+        await AskAsync(Start(plugins), 'a', 'b', "save", "delete", 'c');
+        (await AskAsync(Start(plugins), "get")).ShouldBe("abc");
+        var snapshots = StoreRange.StartingWith($"akka-persistence/{Plugins.KeyPrefix}-own/s");
         var snapshot = (await Shared.Store.RangeAsync(snapshots)).Entries.Single();
 
         await Shared.Store.DeleteAsync(snapshots);
         var failure = new TaskCompletionSource<Exception>();
-        Start(failure);
+        Start(plugins, failure);
         (await failure.Task.InTime()).Message.ShouldContain("the snapshot that replaced them is missing");
 
         await Shared.Store.PutAsync(snapshot.Key, snapshot.Value);
-        await AskAsync(Start(), "forget");
+        await AskAsync(Start(plugins), "forget");
+        (await AskAsync(Start(plugins), "get")).ShouldBe("c");
+    }
+
+    [Fact]
+    public async Task A_snapshot_beside_its_events_that_an_earlier_release_deletes_is_not_missed()
+    {
+        await AskAsync(Start(), 'a', 'b', "save", "delete", 'c');
+
+        await Shared.Store.DeleteAsync(StoreRange.StartingWith($"{Plugins.Root}s"));
+
         (await AskAsync(Start(), "get")).ShouldBe("c");
+    }
+
+    [Fact]
+    public async Task An_actor_goes_on_after_its_program_has_deleted_its_snapshot()
+    {
+        var actor = Start();
+        await AskAsync(actor, 'a', "save");
+
+        await Plugins.AskSnapshotsAsync<DeleteSnapshotsSuccess>(new DeleteSnapshots("id", SnapshotSelectionCriteria.Latest));
+
+        (await AskAsync(actor, "delete")).ShouldBeOfType<DeleteMessagesSuccess>();
     }
 
     private static async Task<object> AskAsync(IActorRef actor, params object[] commands)
@@ -49,8 +71,8 @@ public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
         return answer;
     }
 
-    private IActorRef Start(TaskCompletionSource<Exception>? failure = null) =>
-        Plugins.System.ActorOf(Props.Create(() => new Word(failure)));
+    private IActorRef Start(PluginSystem? plugins = null, TaskCompletionSource<Exception>? failure = null) =>
+        (plugins ?? Plugins).System.ActorOf(Props.Create(() => new Word(failure)));
 
     private sealed record Answer(object Value);
 
@@ -75,6 +97,7 @@ public sealed class IncarnationTests(SharedNode shared) : PluginTestBase(shared)
                 _asker = Sender;
                 if (command == "save") SaveSnapshot(_text);
                 else if (command == "delete") DeleteMessages(LastSequenceNr);
+                else if (command == "load") LoadSnapshot("id", SnapshotSelectionCriteria.Latest, long.MaxValue);
                 else if (command == "forget") DeleteSnapshots(SnapshotSelectionCriteria.Latest);
                 else _asker.Tell(new Answer(_text));
             });

@@ -66,7 +66,7 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
         record.Encode().ShouldBe(bytes);
         IdRecord.Decode([], bytes, createdAt: 0).ShouldBe(record);
         (IdRecord.None with { IsErasing = true }).Encode().ShouldBe(Parse("02 0000000000000000"));
-        manifest.Encode().ToByteArray().ShouldBe(Parse("01 ac02 01 04 00 00 00  02 f20c3f36 016a"));
+        manifest.Encode().ToByteArray().ShouldBe(Parse("01 ac02 01 04 00 00 00  02 f20c3f36 016a 00"));
     }
 
     [Fact]

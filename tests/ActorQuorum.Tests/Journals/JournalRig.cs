@@ -59,7 +59,7 @@ internal sealed class JournalRig : IStoreGateway
         LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
         if (!CanAppend && Command.IsForJournal((CommandKind)command.Span[1])) return Task.FromResult(Refusal.UnknownCommand.At(0));
         if (!KnowsRecords && CommandSet.Current.GetLevel(command) >= FeatureLevel.IdRecords)
-            return Task.FromResult(Refusal.UnknownCommand.At(0));
+            return Task.FromResult((command.Span[1] == (byte)CommandKind.Append ? Refusal.MalformedMessage : Refusal.UnknownCommand).At(0));
         if (!KnowsStrictAppends && command.Span[1] == (byte)CommandKind.ChangeJournal) return Task.FromResult(Refusal.UnknownCommand.At(0));
         if (!KnowsStrictAppends && CommandSet.Current.GetLevel(command) > FeatureLevel.Appends)
             return Task.FromResult(Refusal.MalformedMessage.At(0));

@@ -13,6 +13,9 @@ internal static class Incarnations
 {
     private static readonly ConditionalWeakTable<IActorRef, Incarnation> s_current = [];
 
+    /// <summary>A running actor can load a snapshot too. So a load counts only when a replay follows it.</summary>
+    private static readonly ConditionalWeakTable<IActorRef, Incarnation> s_loaded = [];
+
     /// <summary>An actor that has stopped has the type <see cref="ActorBase"/>.</summary>
     public static bool MayBePersistent(IActorRef? actor) => actor switch
     {
@@ -21,19 +24,24 @@ internal static class Incarnations
         _ => actor is IActorRefScope { IsLocal: false },
     };
 
-    /// <summary>Begins a recovery. What the actor's previous incarnation has left in progress keeps its own entry.</summary>
-    public static Incarnation Begin(IActorRef actor, string persistenceId)
+    public static Incarnation BeginLoad(IActorRef actor, string persistenceId)
     {
         var incarnation = new Incarnation(persistenceId);
-        if (actor is ActorRefWithCell && MayBePersistent(actor)) s_current.AddOrUpdate(actor, incarnation);
+        if (IsLocalAndPersistent(actor)) s_loaded.AddOrUpdate(actor, incarnation);
         return incarnation;
     }
 
-    /// <summary>Returns the incarnation that has just loaded its snapshot, or begins one.</summary>
-    public static Incarnation BeginReplay(IActorRef actor, string persistenceId) =>
-        Find(actor, persistenceId) is { Journal: null } loaded ? loaded : Begin(actor, persistenceId);
+    /// <summary>Begins a recovery. What the actor's previous incarnation has left in progress keeps its own entry.</summary>
+    public static Incarnation BeginReplay(IActorRef actor, string persistenceId)
+    {
+        if (!s_loaded.Remove(actor, out var incarnation) || incarnation.PersistenceId != persistenceId) incarnation = new(persistenceId);
+        if (IsLocalAndPersistent(actor)) s_current.AddOrUpdate(actor, incarnation);
+        return incarnation;
+    }
 
     /// <summary>Returns null for a tool, and for the id of another actor.</summary>
     public static Incarnation? Find(IActorRef? actor, string persistenceId) =>
         actor is not null && s_current.TryGetValue(actor, out var found) && found.PersistenceId == persistenceId ? found : null;
+
+    private static bool IsLocalAndPersistent(IActorRef actor) => actor is ActorRefWithCell && MayBePersistent(actor);
 }

@@ -28,6 +28,9 @@ internal sealed class PluginStore
 
     public ClusterLinks Links { get; }
 
+    /// <summary>Orders the deletes of events with those of an actor's last snapshot, which the two plugins get separately.</summary>
+    public IdQueue Deletes { get; } = new();
+
     public static PluginStore Of(ActorSystem system) => s_stores.GetValue(system, static system => new(system));
 
     public JournalRouter GetRouter(string keyPrefix)

@@ -120,10 +120,15 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         try
         {
             var (router, writer) = _parts.Value;
-            await writer.WaitAsync(persistenceId).ConfigureAwait(false);
-            await new IdDeleter(router, persistenceId, actor?.Journal == router ? actor : null).DeleteAsync(
-                toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr),
-                cancellationToken).ConfigureAwait(false);
+            var written = writer.WaitAsync(persistenceId);
+            await PluginStore.Of(_system).Deletes.RunAsync(persistenceId, async () =>
+            {
+                await written.ConfigureAwait(false);
+                await new IdDeleter(router, persistenceId, actor?.Journal == router ? actor : null).DeleteAsync(
+                    toSequenceNr, head => mayBeAhead || writer.Gaps.Contains(persistenceId, head, toSequenceNr), cancellationToken)
+                    .ConfigureAwait(false);
+                return true;
+            }).ConfigureAwait(false);
         }
         catch (QuorumException e)
         {
@@ -147,6 +152,9 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     private async Task<IdRecovery> BeginRecoveryAsync(string persistenceId, CancellationToken cancellationToken)
     {
         var replay = s_replay.Value ?? new(new(persistenceId));
+
+        // Without a snapshot, the state depends on the events that a predecessor is still deleting.
+        if (replay.Actor.Snapshot is null) await PluginStore.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
         return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
     }
 

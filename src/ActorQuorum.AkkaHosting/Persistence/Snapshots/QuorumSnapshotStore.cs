@@ -42,7 +42,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
-        var actor = Incarnations.Begin(_requester, persistenceId);
+        var actor = Incarnations.BeginLoad(_requester, persistenceId);
         return RunAsync(persistenceId, "load a snapshot", async snapshots =>
         {
             if (await snapshots.LoadAsync(actor, Convert(criteria), cancellationToken).ConfigureAwait(false) is not var (found, payload))
@@ -102,11 +102,17 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     protected override Task DeleteAsync(string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken)
     {
         var actor = Incarnations.Find(_requester, persistenceId);
-        return RunAsync(persistenceId, "delete snapshots", async snapshots =>
+        return RunAsync(persistenceId, "delete snapshots", snapshots =>
         {
             var deleter = new SnapshotDeleter(snapshots, persistenceId, actor);
-            await deleter.DeleteAsync(Convert(criteria), cancellationToken).ConfigureAwait(false);
-            return true;
+            var keepsOne = deleter.FindKept(Convert(criteria)) is not null;
+            return keepsOne ? DeleteAsync() : PluginStore.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
+
+            async Task<bool> DeleteAsync()
+            {
+                await deleter.DeleteAsync(Convert(criteria), cancellationToken).ConfigureAwait(false);
+                return true;
+            }
         });
     }
 

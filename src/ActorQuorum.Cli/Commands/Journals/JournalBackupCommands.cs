@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Appends;
 
@@ -57,6 +58,7 @@ internal static class JournalBackupCommands
     /// <summary>The oldest cluster goes first. So no backup has a delete without the snapshot that came before it.</summary>
     private static async Task BackUpAsync(OpenJournal journal, string folder)
     {
+        if (Path.Exists(folder)) throw Refuse($"{folder} already exists. Choose a new folder");
         NewFile.Check(folder);
         List<JournalConnection> connections = [.. new[] { journal.Connection, journal.SnapshotConnection }.OfType<JournalConnection>()];
         var views = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
@@ -64,6 +66,7 @@ internal static class JournalBackupCommands
         if (Array.Exists(views, view => view.Map?.NextMove is not null || !view.Parts.Select(part => part.Name).SequenceEqual(names)))
             throw Fail("adding a cluster has not finished for each key prefix. Run `aq journal grow` again");
         var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(next => next.Router.Keys.Prefix), []);
+        var others = await FindOthersAsync(journal.Connection, views[0], index.KeyPrefixes);
         try
         {
             WholeFile.CreateDirectory(folder, isPrivate: true);
@@ -77,6 +80,10 @@ internal static class JournalBackupCommands
             foreach (var (connection, view) in connections.Zip(views))
                 if (await connection.Router.RequireAllAsync(CancellationToken.None) != view)
                     throw Fail($"the journal's clusters have changed meanwhile. Delete {folder}, and run the command again");
+            var unchanged = (await FindOthersAsync(journal.Connection, views[0], index.KeyPrefixes)).Intersect(others).ToList();
+            index.KeyPrefixes.AddRange(unchanged.Where(other => other.Version is not null).Select(other => other.Prefix));
+            foreach (var prefix in others.Select(other => other.Prefix).Except(index.KeyPrefixes))
+                ErrorLine.Write($"The journal '{prefix}' also has other clusters, or is changing. It needs a backup of its own.");
             index.Write(folder);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -86,6 +93,32 @@ internal static class JournalBackupCommands
 
         if (journal.Format == OutputFormat.Json) JsonOutput.Print(json => json.WriteObject(() => json.WriteStrings("clusters", names)));
         else Console.WriteLine($"Saved to {folder}: {string.Join(", ", names)}. The files have all keys, so keep them secret.");
+    }
+
+    /// <summary>Returns the other key prefixes that have a map, with its version if all their clusters are part of this backup.</summary>
+    private static async Task<List<(string Prefix, long? Version)>> FindOthersAsync(
+        JournalConnection connection, JournalView own, List<string> known)
+    {
+        List<(string, long?)> found = [];
+        foreach (var keys in await OtherPrefixes.ListAsync(connection.EntryStore, connection.Router.Keys))
+        {
+            if (known.Contains(keys.Prefix)) continue;
+            try
+            {
+                using var other = await connection.OpenOtherAsync(keys);
+                if (other.Router.Current?.Map is null) continue;
+                var view = await other.Router.RequireAllAsync(CancellationToken.None);
+                var isIncluded = view.Map!.NextMove is null && view.Parts.All(
+                    part => own.Parts.Any(ours => ours.Name == part.Name && ours.Share?.RaftId == part.Share?.RaftId));
+                found.Add((keys.Prefix, isIncluded ? view.Version : null));
+            }
+            catch (Exception e) when (e is QuorumException or InvalidDataException)
+            {
+                found.Add((keys.Prefix, null));
+            }
+        }
+
+        return found;
     }
 
     private static async Task<int> RestoreAsync(string folder, string[] nodes, Dictionary<string, string[]> given, bool isCopy)
@@ -100,7 +133,7 @@ internal static class JournalBackupCommands
         if (targets.Values.DistinctBy(options => Path.GetFullPath(options.DataDirectory)).Count() < targets.Count)
             throw Refuse("two clusters have the same data directory. Give each its own node.data-dir");
         var endpoints = index.Endpoints.ToDictionary(cluster => cluster.Key, cluster => ChooseEndpoints(cluster.Key, cluster.Value));
-        RequireApart(index, endpoints, isCopy);
+        RequireApart(index, endpoints, targets, isCopy);
         foreach (var name in targets.Keys) OfflineNode.Run(() => Verify(BackupIndex.GetPath(folder, name)));
         foreach (var (name, options) in targets)
         {
@@ -127,18 +160,30 @@ internal static class JournalBackupCommands
         return ExitCode.Ok;
     }
 
-    private static void RequireApart(BackupIndex index, Dictionary<string, string> endpoints, bool isCopy)
+    private static void RequireApart(
+        BackupIndex index, Dictionary<string, string> endpoints, OrderedDictionary<string, NodeOptions> targets, bool isCopy)
     {
         var original = index.Endpoints.Values.SelectMany(Split).ToList();
         foreach (var (name, list) in endpoints)
         {
             if (list.Length > JournalMap.MaxEndpointsLength)
                 throw Refuse($"cluster '{name}' has too many endpoints. Pass --cluster with fewer");
+            var own = targets.GetValueOrDefault(name)?.Members.Select(member => member.ClientAddress).SelectMany(Split).ToList() ?? [];
+            if (isCopy && own.Intersect(original).FirstOrDefault() is { } configured)
+                throw Refuse($"the configuration of cluster '{name}' has the original's address {configured}. Give the copy its own");
             if (isCopy && Split(list).Intersect(original).FirstOrDefault() is { } shared)
-                throw Refuse($"the copy of cluster '{name}' would be at the original's {shared}. Pass --cluster {name}=ENDPOINTS");
+            {
+                throw Refuse(
+                    $"programs would look for the copy of cluster '{name}' at the original's {shared}. "
+                    + "Give the configurations of all clusters, or pass --cluster NAME=ENDPOINTS for each");
+            }
+
+            if (own.Count > 0 && list.Length > 0 && !own.Intersect(Split(list)).Any())
+                ErrorLine.Write($"Programs will look for '{name}' at {list}, but its nodes are at {string.Join(',', own)}. Check that.");
         }
 
-        static string[] Split(string list) => list.Split(',', StringSplitOptions.RemoveEmptyEntries);
+        static IEnumerable<string> Split(string list) => list.Split(',', StringSplitOptions.RemoveEmptyEntries)
+            .Select(address => address.Replace("localhost:", "127.0.0.1:", StringComparison.OrdinalIgnoreCase));
     }
 
     private static (string Cluster, NodeOptions Options) LoadNode(string text)
@@ -148,7 +193,15 @@ internal static class JournalBackupCommands
         var configuration = new ConfigurationOptions();
         var loader = new System.CommandLine.Command("node");
         configuration.AddTo(loader);
-        return (cluster, configuration.Load(loader.Parse([$"--config={file}", .. node.Select(name => $"--name={name}")])));
+        try
+        {
+            return (cluster, configuration.Load(loader.Parse([$"--config={file}", .. node.Select(name => $"--name={name}")])));
+        }
+        catch (Exception) when (node.Length == 0 && File.Exists(file))
+        {
+            ErrorLine.Write($"If several nodes share {file}, choose one with {cluster}/NODE={file}.");
+            throw;
+        }
     }
 
     private static CommandFailedException Fail(string problem) => new(ExitCode.Failed, $"{problem}.");

@@ -78,6 +78,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
                 using var connection = await JournalConnection.OpenAsync(etcd, keys, clusters, IsTolerant);
                 using var snapshots = snapshotKeys is null ? null : await JournalConnection.OpenAsync(etcd, snapshotKeys, clusters, false);
                 if (NotesEmptyJournal || RefusesEmptyJournal) await NoteIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
+                if (HasSnapshots) await OtherPrefixes.WarnOfSnapshotsAsync(etcd.Store(), keys, snapshotKeys);
                 var journal = new OpenJournal(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed));
                 await run(parsed, journal with { SnapshotConnection = snapshots });
                 return ExitCode.Ok;

@@ -35,6 +35,8 @@ internal sealed record IdRecord(long Head, int Writer)
     /// <summary>Earlier releases refuse a head of this format. So they fail too, and recover no part of the events.</summary>
     public const byte ErasingFormat = 2;
 
+    private const int SnapshotBeside = 2;
+
     public static IdRecord None { get; } = new(Head: 0, Writer: 0);
 
     /// <summary>The revision that has created the key, or zero if there is none. It is not part of the value.</summary>
@@ -50,6 +52,9 @@ internal sealed record IdRecord(long Head, int Writer)
 
     /// <summary>Whether a snapshot has replaced the deleted events. Without it, the other events give a wrong state.</summary>
     public bool NeedsSnapshot { get; init; }
+
+    /// <summary>Whether that snapshot is in the same cluster and journal. Then only a delete removes it, and no restore.</summary>
+    public bool IsSnapshotBeside { get; init; }
 
     /// <summary>An import is unfinished while the head is below this number.</summary>
     public long ImportedTo { get; init; }
@@ -72,9 +77,11 @@ internal sealed record IdRecord(long Head, int Writer)
         var head = reader.FixedNumber();
         var record = new IdRecord(head, reader.IsAtEnd ? 0 : reader.Mark()) { CreatedAt = createdAt, IsErasing = isErasing };
         if (reader.IsAtEnd) return record;
+        record = record with { DeletedTo = reader.Number(), DeletedWriter = reader.Mark() };
+        var need = reader.Number();
         record = record with
         {
-            DeletedTo = reader.Number(), DeletedWriter = reader.Mark(), NeedsSnapshot = reader.Number() != 0,
+            NeedsSnapshot = need != 0, IsSnapshotBeside = need == SnapshotBeside,
             ImportedTo = reader.Number(), SnapshotClusters = reader.Number(),
         };
         if (reader.IsAtEnd) return record;
@@ -84,10 +91,11 @@ internal sealed record IdRecord(long Head, int Writer)
     }
 
     /// <summary>Returns the record after a delete. A delete of fewer events changes nothing.</summary>
-    public IdRecord Delete(long to, int writer, bool needsSnapshot)
+    public IdRecord Delete(long to, int writer, bool needsSnapshot, bool isBeside = false)
     {
-        if (to > DeletedTo) return this with { DeletedTo = to, DeletedWriter = writer, NeedsSnapshot = needsSnapshot };
-        return to == DeletedTo && to > 0 && needsSnapshot ? this with { NeedsSnapshot = true } : this;
+        var changed = this with { NeedsSnapshot = needsSnapshot, IsSnapshotBeside = needsSnapshot && isBeside };
+        if (to > DeletedTo) return changed with { DeletedTo = to, DeletedWriter = writer };
+        return to == DeletedTo && to > 0 && needsSnapshot ? changed : this;
     }
 
     public byte[] Encode()
@@ -96,7 +104,8 @@ internal sealed record IdRecord(long Head, int Writer)
         if (IsErasing) return [ErasingFormat, .. writer.Written[1..]];
         if (Writer != 0 || !HasOnlyHead) writer.Mark(Writer);
         if (HasOnlyHead) return writer.Written.ToArray();
-        writer.Number(DeletedTo).Mark(DeletedWriter).Number(NeedsSnapshot ? 1 : 0).Number(ImportedTo).Number(SnapshotClusters);
+        var need = NeedsSnapshot && IsSnapshotBeside ? SnapshotBeside : NeedsSnapshot ? 1 : 0;
+        writer.Number(DeletedTo).Mark(DeletedWriter).Number(need).Number(ImportedTo).Number(SnapshotClusters);
         if (Earlier is { } earlier) writer.Number(earlier.Cluster + 1).Number(earlier.Head).Mark(earlier.Writer).Number(earlier.CreatedAt);
         return writer.Written.ToArray();
     }

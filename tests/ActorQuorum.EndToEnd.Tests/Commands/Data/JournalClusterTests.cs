@@ -71,7 +71,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
         await RunAsync("journal backup", folder);
         var first = $"first={firstCopy.Nodes[0].ConfigFile}";
 
-        (await CliProcess.RunAsync("journal", "restore", folder, first, "--copy")).Errors.ShouldContain("would be at the original's");
+        (await CliProcess.RunAsync("journal", "restore", folder, first, "--copy")).Errors.ShouldContain("at the original's");
         await CliProcess.SucceedAsync("journal", "restore", folder, first, $"second={secondCopy.Nodes[0].ConfigFile}", "--copy");
         await Task.WhenAll(firstCopy.StartAsync(), secondCopy.StartAsync());
 

@@ -115,6 +115,33 @@ public sealed class TrueStateTests : ActorsRig
     }
 
     [Fact]
+    public async Task A_recovery_passes_while_its_predecessor_deletes_what_the_snapshot_has_and_appends()
+    {
+        var predecessor = await PersistAsync(1, 2);
+        await predecessor.SnapshotAsync(keptEvents: null);
+        await predecessor.PersistAsync([1, 2, 3]);
+        var (process, actor) = (Connect(), new Incarnation(Id));
+        await process.Snapshots.LoadAsync(actor, SnapshotCriteria.All, default);
+        var recovery = await IdRecovery.BeginAsync(process.Journal, actor, default);
+
+        await Rig.Start().DeleteAsync(Id, 2);
+        await predecessor.PersistAsync([1, 2, 3, 4]);
+
+        (await recovery.ReplayAsync(3, recovery.Head, default).SelectMany(page => page).SingleAsync()).SequenceNr.ShouldBe(3);
+    }
+
+    [Fact]
+    public async Task A_new_journal_takes_the_snapshots_of_the_former_one()
+    {
+        Keys = [TestEvents.Keys, new("snapshots")];
+        await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: null);
+
+        Keys = [new("new"), Keys[1]];
+
+        (await RecoverAsync()).ShouldBe([1, 2]);
+    }
+
+    [Fact]
     public async Task An_export_carries_a_snapshot_whose_events_are_all_deleted()
     {
         await (await PersistAsync([.. Enumerable.Range(1, 20)])).SnapshotAsync(keptEvents: 0);
@@ -127,6 +154,17 @@ public sealed class TrueStateTests : ActorsRig
 
         (await PersistAsync(21)).State.ShouldBe(Enumerable.Range(1, 21));
         (await RecoverAsync()).Length.ShouldBe(21);
+    }
+
+    [Fact]
+    public async Task An_export_has_a_long_id_with_only_a_snapshot()
+    {
+        var (process, id) = (Connect(), new string('x', 70));
+        await (await SimulatedActor.RecoverAsync(process, id)).SnapshotAsync(keptEvents: null);
+
+        var items = await new JournalExport(process.Journal, process.Snapshots).ReadAllAsync(default).ToListAsync();
+
+        items.OfType<ExportedSnapshot>().ShouldHaveSingleItem().PersistenceId.ShouldBe(id);
     }
 
     [Fact]

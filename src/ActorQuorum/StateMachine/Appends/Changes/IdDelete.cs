@@ -69,7 +69,7 @@ internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalS
         var record = scope.ReadRecord(Id);
         var isMeant = To == Erasing ? record.IsErasing : !record.IsErasing && record.CreatedAt == CreatedAt && record.Head >= To;
         if (!isMeant || record.CreatedAt == 0) return ChangeResult.Outdated;
-        var changed = To == Erasing ? record : record.Delete(To, Writer, NeedsSnapshot);
+        var changed = To == Erasing ? record : record.Delete(To, Writer, NeedsSnapshot, isBeside: ChecksSnapshot);
         if (ChecksSnapshot && changed != record && scope.Index.Count(scope.Keys.Snapshots(Id, To)) == 0) return ChangeResult.NoSnapshot;
         var outcome = Batch?.Apply(scope.Index, scope.Revision, canErase: true) ?? Trim?.Apply(scope.Index, scope.Revision);
         scope.HasChanged = outcome?.HasChanged == true;

@@ -1,0 +1,47 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Journals;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Cli.Journals;
+
+/// <summary>Looks for the other key prefixes of a cluster. What it finds is only a hint, because other users can write them.</summary>
+internal static class OtherPrefixes
+{
+    private const int MaxPrefixes = 100;
+
+    /// <summary>Returns none if the user may not list them.</summary>
+    public static async Task<List<PersistenceKeys>> ListAsync(QuorumStore store, PersistenceKeys own)
+    {
+        try
+        {
+            var prefixes = await JournalBrowser.ListJournalsAsync(new(store)).Take(MaxPrefixes).ToListAsync();
+            return [.. prefixes.Where(prefix => prefix != own.Prefix).Select(prefix => new PersistenceKeys(prefix))];
+        }
+        catch (QuorumException)
+        {
+            return [];
+        }
+    }
+
+    /// <summary>Warns if the snapshots of a journal are under another prefix than the command uses.</summary>
+    public static async Task WarnOfSnapshotsAsync(QuorumStore store, PersistenceKeys journal, PersistenceKeys? given)
+    {
+        foreach (var other in (await ListAsync(store, journal)).Where(other => other.Prefix != given?.Prefix))
+        {
+            var first = StoreReader.Request(PersistenceKeys.WithPrefix(other.Key('s')), limit: 1);
+            try
+            {
+                var (found, _) = await store.RangeAsync(first, CancellationToken.None);
+                if (found.Kvs is not [var stored] || SnapshotManifest.Decode(stored).Journal != journal.Prefix) continue;
+                ErrorLine.Write(
+                    $"This journal has snapshots under the key prefix '{other.Prefix}', which this command leaves out. "
+                    + $"Run it with --snapshot-prefix {other.Prefix}.");
+            }
+            catch (Exception e) when (e is QuorumException or InvalidDataException)
+            {
+                // The prefix belongs to somebody else.
+            }
+        }
+    }
+}
