@@ -1,7 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Exports;
 

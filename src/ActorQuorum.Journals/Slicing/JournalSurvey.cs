@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
 
 namespace ActorQuorum.Journals.Slicing;
 

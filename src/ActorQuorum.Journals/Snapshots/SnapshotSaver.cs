@@ -3,8 +3,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
-using Google.Protobuf;
 
 namespace ActorQuorum.Journals.Snapshots;
 

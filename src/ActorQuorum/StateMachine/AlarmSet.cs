@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Operations;
