@@ -21,6 +21,9 @@ internal static class Txn
     public static Compare ModifiedBefore(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Mod, Result = CompareResult.Less, ModRevision = revision };
 
+    public static Compare Exists(ByteString key) =>
+        new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Greater, CreateRevision = 0 };
+
     public static Compare CreatedAt(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision };
 

@@ -98,6 +98,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var isSameLife = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
             if ((!isSameLife && chain.Problem is null) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
+            if (await HasReturnedAsync(place, chain, progress.First - 1, cancellationToken).AnyContext())
+                throw Fail(persistenceId, RecordErrors.Changed());
             await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())
                 foreach (var next in page)
                     yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, next));
@@ -114,12 +116,22 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
                 record = record with { NeedsSnapshot = false };
             }
 
-            var isOvertaken = later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && later.Record != record);
+            var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
+            var isOvertaken = later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             place = later;
             if (isOvertaken) continue;
             if (Describe(persistenceId, record, chain, progress) is { } last) yield return last;
             yield break;
         }
+    }
+
+    /// <summary>A restore can bring back an event that was deleted when the export passed it, and lose the snapshot in its place.</summary>
+    private async Task<bool> HasReturnedAsync(IdPlace place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
+    {
+        if (sequenceNr <= place.Record.DeletedTo) return false;
+        var holders = chain.Stretches.Where(next => next.First <= sequenceNr && sequenceNr <= next.Last);
+        var only = chain with { Stretches = [.. holders.Select(next => next with { First = sequenceNr, Last = sequenceNr })] };
+        return await _reader.ReadAsync(place.Id, only, cancellationToken).SelectMany(page => page).AnyAsync(cancellationToken).AnyContext();
     }
 
     private static EventChain After(EventChain chain, long sequenceNr) => chain with
@@ -153,10 +165,16 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     {
         var listed = await snapshots.Router.RunAsync(
             view => snapshots.ListLightAsync(view, place.Id, SnapshotCriteria.All, cancellationToken), cancellationToken).AnyContext();
+        progress.HasMissedSnapshot = false;
         foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
         {
             if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(place, basis, cancellationToken).AnyContext()) continue;
-            if (await snapshots.ReadWholeAsync(place.Id, next, cancellationToken).AnyContext() is not { } whole) continue;
+            if (await snapshots.ReadWholeAsync(place.Id, next, cancellationToken).AnyContext() is not { } whole)
+            {
+                progress.HasMissedSnapshot = true;
+                continue;
+            }
+
             progress.Snapshots.Add(next.SequenceNr);
             yield return new(persistenceId, next.SequenceNr, whole);
         }
@@ -174,6 +192,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public long Checksum { get; private set; }
 
         public List<long> Snapshots => field ??= [];
+
+        /// <summary>Whether the actor has deleted or replaced a snapshot between its listing and its reading.</summary>
+        public bool HasMissedSnapshot { get; set; }
 
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 

@@ -54,10 +54,8 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
             var createdAt = await snapshots.Open(owner).TrySaveAsync(id, sequenceNr, whole, conditions, cancellationToken).AnyContext();
             if (check is not null && (createdAt is null || !isBesideRecord))
                 await CheckAgainAsync(owner, id, sequenceNr, createdAt, check).AnyContext();
-            if (createdAt is null) throw SnapshotUploads.Interrupted();
-
-            // A cluster without a share takes any transaction.
             if (owner.IsMapped) await _router.VerifyAsync(owner, cancellationToken).AnyContext();
+            if (createdAt is null) throw SnapshotUploads.Interrupted();
             actor?.Snapshot = snapshots.ToKnown(view.Parts.IndexOf(owner), sequenceNr, createdAt.Value, whole);
             return true;
         },

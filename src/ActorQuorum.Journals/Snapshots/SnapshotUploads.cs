@@ -26,7 +26,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
         new(QuorumError.Refused, "another writer changed its snapshots, or the save took longer than abandoned-after. Save it again");
 
     /// <summary>Writes all chunks, and returns the revision of the marker.</summary>
-    public async Task<long> WriteAsync(KeyName id, Guid upload, byte[] bytes, CancellationToken cancellationToken)
+    public async Task<long> WriteAsync(KeyName id, Guid upload, byte[] bytes, Compare[] conditions, CancellationToken cancellationToken)
     {
         var (key, value) = (keys.Upload(id), new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue());
         if ((await _reader.GetAsync(key, cancellationToken).AnyContext()).Entry is { } unfinished)
@@ -37,7 +37,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
             var chunk = rest[..Math.Min(chunkBytes, rest.Length)];
             var txn = new TxnRequest
             {
-                Compare = { Txn.ModifiedAt(key, revision) },
+                Compare = { Txn.ModifiedAt(key, revision), conditions },
                 Success = { Txn.Put(key, value), Txn.Put(keys.Chunk(upload, number), Txn.Wrap(chunk)) },
             };
             (var response, revision) = await store.CommitAsync(txn, cancellationToken).AnyContext();

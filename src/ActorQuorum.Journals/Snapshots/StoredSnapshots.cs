@@ -22,13 +22,17 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, CancellationToken cancellationToken)
     {
         var bytes = whole.Payload.Bytes;
-        var txn = new TxnRequest { Compare = { conditions } };
+
+        // A cluster without a share takes any transaction, and could not join again with that data.
+        Compare[] isMember = part.IsMapped ? [Txn.Exists(_keys.Share)] : [];
+        var txn = new TxnRequest { Compare = { conditions, isMember } };
         if (bytes.Length <= Uploads.ChunkBytes) return await TryPublishAsync(txn, id, sequenceNr, whole, cancellationToken).AnyContext();
         var upload = new Guid([.. BitConverter.GetBytes(Scheduler.NewId()), .. BitConverter.GetBytes(Scheduler.NewId())]);
         long? createdAt = null;
         try
         {
-            txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), await Uploads.WriteAsync(id, upload, bytes, cancellationToken).AnyContext()));
+            var marked = await Uploads.WriteAsync(id, upload, bytes, isMember, cancellationToken).AnyContext();
+            txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), marked));
             txn.Success.Add(Txn.Delete(_keys.Upload(id)));
             var manifest = whole with { Payload = whole.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
             createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, cancellationToken).AnyContext();

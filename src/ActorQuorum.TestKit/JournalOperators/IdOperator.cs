@@ -7,13 +7,13 @@ namespace ActorQuorum.TestKit.JournalOperators;
 /// <summary>Erases, exports and imports ids while their actors run. It is often interrupted, and does not always try again.</summary>
 internal sealed class IdOperator(Site site)
 {
-    private readonly Dictionary<string, List<ExportItem>> _exports = [];
+    private readonly Dictionary<string, Export> _exports = [];
 
     public int Erasures { get; private set; }
 
     public int Imports { get; private set; }
 
-    /// <summary>The ids whose last erasure or import has not succeeded, or has overlapped another one.</summary>
+    /// <summary>The ids whose last erasure or import has not succeeded, has overlapped another one, or had an unfinished file.</summary>
     public HashSet<string> Unfinished { get; } = [];
 
     public Task ActAsync()
@@ -43,19 +43,22 @@ internal sealed class IdOperator(Site site)
     {
         site.Trace($"export '{id}'");
         var program = site.Connect();
-        var items = _exports[id] = await new JournalExport(program.Journal, program.Snapshots).ReadIdAsync(id, default).ToListAsync();
+        var wasUnfinished = Unfinished.Contains(id);
+        var export = new JournalExport(program.Journal, program.Snapshots);
+        var items = await export.ReadIdAsync(id, default).ToListAsync();
+        var file = _exports[id] = new(items, IsUnfinished: wasUnfinished && export.Problems.ContainsKey(id));
         await EraseAsync(id);
-        if (!await site.TryAsync("import", () => ImportAsync(id, items))) await ImportAsync(id, items);
+        if (!await site.TryAsync("import", () => ImportAsync(id, file))) await ImportAsync(id, file);
     }
 
-    private async Task ImportAsync(string id, List<ExportItem> items)
+    private async Task ImportAsync(string id, Export file)
     {
         site.Trace($"import '{id}'");
         var program = site.Connect();
-        var import = new JournalImport(program.Journal, program.Snapshots, () => items);
+        var import = new JournalImport(program.Journal, program.Snapshots, () => file.Items);
         var wasUnfinished = !Unfinished.Add(id);
         await site.Ledger.DisturbAsync(id, isImport: true, () => site.InterruptAsync(import.RunAsync));
-        if (!wasUnfinished) Unfinished.Remove(id);
+        if (!wasUnfinished && !file.IsUnfinished) Unfinished.Remove(id);
         Imports++;
     }
 
@@ -76,4 +79,7 @@ internal sealed class IdOperator(Site site)
         site.Network.Clusters.Remove(address);
         Imports++;
     }
+
+    /// <summary>The export of a half imported id has a warning, and its import cannot repair that id.</summary>
+    private sealed record Export(List<ExportItem> Items, bool IsUnfinished);
 }

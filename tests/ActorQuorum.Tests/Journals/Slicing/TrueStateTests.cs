@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
@@ -104,6 +106,28 @@ public sealed class TrueStateTests : ActorsRig
         (await RecoverAsync()).ShouldBe([1, 2]);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2_000_000)]
+    public async Task A_snapshot_does_not_keep_an_emptied_cluster_from_joining_again(int sizeBytes)
+    {
+        await PersistAsync(1);
+        var empty = SaveBackup("b");
+        await Rig.AddAsync("b");
+        var saver = new SnapshotSaver(Connect().Snapshots);
+        var manifest = new SnapshotManifest(default, new(0, "", new byte[sizeBytes]));
+
+        await FailAsync(saver.SaveAsync(KeyName.Of(Id), 1, manifest, actor: null, EmptyAfterCheckAsync, default));
+
+        (await Rig.AcceptAsync("b")).Find("b").ShouldBe(1);
+
+        Task<IdPlace> EmptyAfterCheckAsync()
+        {
+            Rig["b"] = empty;
+            return Task.FromResult<IdPlace>(null!);
+        }
+    }
+
     [Fact]
     public async Task An_actor_that_deletes_all_its_events_and_snapshots_begins_empty()
     {
@@ -154,6 +178,22 @@ public sealed class TrueStateTests : ActorsRig
 
         (await PersistAsync(21)).State.ShouldBe(Enumerable.Range(1, 21));
         (await RecoverAsync()).Length.ShouldBe(21);
+    }
+
+    [Fact]
+    public async Task An_export_fails_if_a_restore_brings_back_events_that_it_has_passed()
+    {
+        var actor = await PersistAsync(1, 2, 3);
+        var backup = SaveBackup("first");
+        await actor.SnapshotAsync(keptEvents: 1);
+        var source = Connect();
+        await using var items = new JournalExport(source.Journal, source.Snapshots).ReadAllAsync(default).GetAsyncEnumerator();
+        await items.MoveNextAsync();
+        ((ExportedEvent)items.Current).Event.SequenceNr.ShouldBe(3);
+
+        Rig["first"] = backup;
+
+        (await FailAsync(items.MoveNextAsync().AsTask())).ShouldContain(RecordErrors.Changed().Message);
     }
 
     [Fact]
