@@ -29,18 +29,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <param name="cancellationToken">Stops the work.</param>
     public async Task<ErasedId> EraseAsync(bool waitsForFiles, CancellationToken cancellationToken)
     {
-        List<JournalPart> parts = [];
-        if (Snapshots is { } store)
-        {
-            await router.RunAsync(view => BeginAsync(view, cancellationToken), cancellationToken).AnyContext();
-            var eraser = new IdEraser(store, persistenceId);
-            parts = await store.RunAsync(view => eraser.EraseAsync(view, searchesIndexes: false, cancellationToken), cancellationToken)
-                .AnyContext();
-            _snapshots = eraser._snapshots;
-        }
-
-        var chain = await router.RunAsync(view => EraseAsync(view, waitsForFiles, cancellationToken), cancellationToken).AnyContext();
-        parts.InsertRange(0, chain);
+        var parts = await router.RunAsync(view => EraseBothAsync(view, waitsForFiles, cancellationToken), cancellationToken).AnyContext();
         var erasedAt = Scheduler.Time.GetUtcNow();
         if (waitsForFiles) await Task.WhenAll(parts.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
         return new()
@@ -64,6 +53,18 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         {
             return null;
         }
+    }
+
+    /// <summary>If the map changes, both are repeated, because the id may have begun again and saved a snapshot.</summary>
+    private async Task<List<JournalPart>> EraseBothAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
+    {
+        if (Snapshots is not { } store) return await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext();
+        await BeginAsync(view, cancellationToken).AnyContext();
+        var eraser = new IdEraser(store, persistenceId);
+        var parts = await store.RunAsync(own => eraser.EraseAsync(own, searchesIndexes: false, cancellationToken), cancellationToken)
+            .AnyContext();
+        _snapshots += eraser._snapshots;
+        return [.. await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext(), .. parts];
     }
 
     /// <summary>Marks the records, the owner's first. Returns the clusters that are marked.</summary>

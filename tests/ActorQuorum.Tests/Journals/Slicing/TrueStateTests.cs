@@ -108,23 +108,25 @@ public sealed class TrueStateTests : ActorsRig
 
     [Theory]
     [InlineData(1)]
-    [InlineData(2_000_000)]
-    public async Task A_snapshot_does_not_keep_an_emptied_cluster_from_joining_again(int sizeBytes)
+    [InlineData(200)]
+    public async Task A_snapshot_leaves_no_data_in_a_cluster_that_is_emptied_at_any_moment(int sizeBytes)
     {
         await PersistAsync(1);
         var empty = SaveBackup("b");
+        var emptyRevision = empty.Disk.Store.Revision;
         await Rig.AddAsync("b");
-        var saver = new SnapshotSaver(Connect().Snapshots);
+        var joined = Rig["b"];
         var manifest = new SnapshotManifest(default, new(0, "", new byte[sizeBytes]));
 
-        await FailAsync(saver.SaveAsync(KeyName.Of(Id), 1, manifest, actor: null, EmptyAfterCheckAsync, default));
-
-        (await Rig.AcceptAsync("b")).Find("b").ShouldBe(1);
-
-        Task<IdPlace> EmptyAfterCheckAsync()
+        for (var (passing, isSaved) = (0, false); !isSaved; passing++)
         {
-            Rig["b"] = empty;
-            return Task.FromResult<IdPlace>(null!);
+            var left = passing;
+            Rig.OnRequest = endpoint => Rig["b"] = (endpoint == "b" ? --left : left) < 0 ? empty : joined;
+            var saving = new SnapshotSaver(Connect().Snapshots).SaveAsync(Id, 1, manifest, actor: null, default);
+            isSaved = await Record.ExceptionAsync(() => saving) is null;
+
+            empty.Disk.Store.Revision.ShouldBe(emptyRevision, $"it was emptied after {passing} requests");
+            passing.ShouldBeLessThan(50);
         }
     }
 
