@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
