@@ -15,7 +15,7 @@ internal sealed class ClusterOptions
 {
     private readonly Option<bool> _trustsMap = new("--trust-map")
     {
-        Description = "Also log in at the endpoints that a journal has recorded. Whoever may write the journal can change those.",
+        Description = "Also log in at the endpoints that a journal has recorded. Any writer of the journal can change them.",
     };
 
     public Option<string[]> Clusters { get; } = new("--cluster")

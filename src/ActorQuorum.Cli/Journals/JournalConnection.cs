@@ -7,7 +7,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Cli.Journals;
 
 /// <summary>
-/// Reaches all clusters of a journal from any one of them. An address in the map is only a hint, because whoever may write the journal can
+/// Reaches all clusters of a journal from any one of them. An address in the map is only a hint, because any writer of the journal can
 /// change it. So the login goes only to the addresses that the operator has given.
 /// </summary>
 internal sealed class JournalConnection : IDisposable

@@ -5,7 +5,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Cli.Journals;
 
-/// <summary>Looks for the other key prefixes of a cluster. What it finds is only a hint, because other users can write them.</summary>
+/// <summary>Looks for the other key prefixes of a cluster. The result is only a hint, because other users can write them.</summary>
 internal static class OtherPrefixes
 {
     private const int MaxPrefixes = 100;

@@ -23,7 +23,7 @@ internal sealed record ExportedEvent(FoundEvent Found) : ExportItem(Found.Persis
 /// <param name="Whole">The snapshot with all its bytes.</param>
 internal sealed record ExportedSnapshot(string PersistenceId, long SequenceNr, SnapshotManifest Whole) : ExportItem(PersistenceId);
 
-/// <summary>What an id's record says about the events that the export lacks.</summary>
+/// <summary>Describes an id's deleted events, which the export lacks.</summary>
 /// <param name="PersistenceId">The persistence id.</param>
 /// <param name="Deleted">The last deleted event.</param>
 /// <param name="NeedsSnapshot">Whether a snapshot replaces the deleted events.</param>

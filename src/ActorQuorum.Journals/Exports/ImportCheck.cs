@@ -12,7 +12,7 @@ internal sealed class InvalidLineException(ExportItem item, string problem) : Ex
     public ExportItem Item => item;
 }
 
-/// <summary>What a file and the journal have of one id.</summary>
+/// <summary>The state of one id in the file and in the journal.</summary>
 internal sealed class ImportedId(IdPlace place)
 {
     public IdPlace Place => place;
@@ -91,7 +91,7 @@ internal sealed class ImportCheck(ChainReader reader)
         }
     }
 
-    /// <summary>A file of only the later events cannot tell what they follow. Whoever has made it must know.</summary>
+    /// <summary>A file with only the later events does not name their predecessor, so it is trusted.</summary>
     private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
     {
         var stored = id.Place.Record;

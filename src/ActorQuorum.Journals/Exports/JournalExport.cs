@@ -180,7 +180,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         }
     }
 
-    /// <summary>What has been exported of one id.</summary>
+    /// <summary>The exported part of one id.</summary>
     private sealed class Progress
     {
         public List<(int Cluster, long First, long Last)>? Stretches { get; set; }

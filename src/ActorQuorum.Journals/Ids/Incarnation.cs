@@ -6,7 +6,7 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Ids;
 
 /// <summary>
-/// What the state of one running actor builds on, from its recovery until it stops. Each write, snapshot and delete is checked against
+/// The basis of one running actor's state, from its recovery until it stops. Each write, snapshot and delete is checked against
 /// that. So an actor that outlives an erasure or a restore cannot mix its state with the stored one. Any thread can use this class.
 /// </summary>
 internal sealed class Incarnation(string persistenceId)

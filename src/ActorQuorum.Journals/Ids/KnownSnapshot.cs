@@ -18,7 +18,7 @@ internal sealed record KnownSnapshot(
     /// <summary>The key prefix of the journal that has <see cref="Basis"/>.</summary>
     public string Journal { get; init; } = "";
 
-    /// <summary>What this process has deleted for somebody other than the actors, or null.</summary>
+    /// <summary>The snapshots that this process has deleted for callers other than actors, or null.</summary>
     public DeletedSnapshots? Deleted { get; init; }
 
     public JournalPart Part => Router.Current!.Parts[Cluster];

@@ -3,7 +3,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>What all workers of a projection share.</summary>
+/// <summary>The settings that all workers of a projection share.</summary>
 /// <param name="Name">The name in its keys.</param>
 /// <param name="Journal">The journal that it reads.</param>
 /// <param name="Store">The store of its offsets.</param>

@@ -55,7 +55,7 @@ internal sealed class RecordMover(JournalRouter router)
             ? await DescribeAsync(place, newestSnapshot, cancellationToken).AnyContext()
             : ("", place?.Record ?? IdRecord.None);
 
-        // What the description has found out must outlast a restore of the owner.
+        // Store the findings in the former cluster too, so that they outlast a restore of the owner.
         if (place is { Record.IsErasing: false })
         {
             var found = new IdDelete(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };

@@ -8,7 +8,7 @@ using ActorQuorum.TestKit.Programs;
 
 namespace ActorQuorum.TestKit.JournalOperators;
 
-/// <summary>What the actors, the operators and the projections of a run share.</summary>
+/// <summary>The shared state of a run's actors, operators and projections.</summary>
 internal sealed class Site
 {
     private static readonly TimeSpan s_maxPatience = TimeSpan.FromMilliseconds(150);

@@ -31,7 +31,7 @@ internal static class Incarnations
         return incarnation;
     }
 
-    /// <summary>Begins a recovery. What the actor's previous incarnation has left in progress keeps its own entry.</summary>
+    /// <summary>Begins a recovery. Unfinished work of the actor's previous incarnation keeps its own entry.</summary>
     public static Incarnation BeginReplay(IActorRef actor, string persistenceId)
     {
         if (!s_loaded.Remove(actor, out var incarnation) || incarnation.PersistenceId != persistenceId) incarnation = new(persistenceId);

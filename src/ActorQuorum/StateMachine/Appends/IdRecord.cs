@@ -21,11 +21,11 @@ internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, lon
 }
 
 /// <summary>
-/// What a cluster knows about a persistence id (docs/internals/journal-clusters.md, "The record of an id"). It is the value of the id's
+/// A cluster's record of a persistence id (docs/internals/journal-clusters.md, "The record of an id"). It is the value of the id's
 /// head. Earlier releases write only the first field, and read no further.
 /// </summary>
 /// <param name="Head">The highest sequence number, or zero.</param>
-/// <param name="Writer">The mark of whoever has written that event, or zero if that is not known.</param>
+/// <param name="Writer">The mark of that event's writer, or zero if that is not known.</param>
 internal sealed record IdRecord(long Head, int Writer)
 {
     public const int HeadEnd = 1 + sizeof(long);
