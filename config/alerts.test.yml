@@ -164,6 +164,7 @@ tests:
       - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="disk-nearly-full"}', values: 1x20 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="starting"}', values: 0x9 1x10 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="damaged-index"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="backup-overdue"}', values: 1x20 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 18m
@@ -173,6 +174,7 @@ tests:
           - { labels: '{alertname="ActorQuorumCannotCatchUp", instance="b"}', value: 1 }
           - { labels: '{alertname="ActorQuorumResourceNearlyFull", instance="b"}', value: 1 }
           - { labels: '{alertname="ActorQuorumDamagedIndex", instance="c"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumBackupOverdue", instance="c"}', value: 1 }
 
   - name: one disk is slow
     interval: 1m

@@ -166,6 +166,14 @@ groups:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
           description: Run aq doctor to see which member is behind. Check its log, disk, processors and network.
 
+      - alert: ActorQuorumBackupOverdue
+        expr: actorquorum_problem{kind="backup-overdue"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The automatic backup of {{ $labels.instance }} fails, is missing or is too old."
+          description: Run aq doctor for the cause. Usually the backup's disk is full, or backup.command fails.
+
       - alert: ActorQuorumSlowDisk
         expr: histogram_quantile(0.99, rate(actorquorum_log_fsync_duration_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -6,6 +6,7 @@ using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
+using ActorQuorum.Server.Records;
 using ActorQuorum.Server.Streamed;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -38,7 +39,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     /// <summary>If <paramref name="isTls"/> is null, client URLs are reported with the scheme of the current request.</summary>
     public EtcdApi(
         IQuorumNode node, LimitOptions limits, MetricsOptions metrics, ServerOptions server, AdminAddress? admin, bool? isTls,
-        TimeProvider time, ILogger log)
+        TimeProvider time, ILogger log, ILoggerFactory loggers)
     {
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
         Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
@@ -46,6 +47,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var host = new ServiceHost(Budget, Instruments, time, log)
         {
             IsAdminAddress = admin is null ? null : admin.Matches,
+            Loggers = loggers,
             IsTls = isTls,
             Stopping = Calls.BegunToken,
             LongCallsEnd = Calls.LongCallsEnd,
@@ -56,7 +58,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _routes = _services.BuildRoutes();
         _grpc = new(_node, new(messageLimitBytes, Budget, time), Budget, Instruments);
         _direct = new(_node, _grpc, Calls, admin, Budget, Instruments);
-        _gateway = new(_services.Methods, _node.Leader, messageLimitBytes, Budget, _node.Streams, _node.Clients, Instruments, time);
+        _gateway = new(_services.Methods, _node, messageLimitBytes, Budget, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);
         _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
         _browsers = new(node, server);
@@ -116,13 +118,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
     /// <summary>A stream of calls ends by itself when the node begins to stop, and its last calls may finish like unary ones.</summary>
     private static bool IsShort(IMethod method) =>
-        method.Type == MethodType.Unary ? !IsWaitingCall(method.FullName) : method.FullName == CallService.Method;
-
-    /// <summary>Whether a unary method can wait without a limit.</summary>
-    private static bool IsWaitingCall(string method) => method is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
+        method.Type == MethodType.Unary ? !SlowRequestLog.IsWaitingCall(method.FullName) : method.FullName == CallService.Method;
 
     private bool IsLongJsonCall(string path) => JsonGateway.Owns(path) && GatewayRoutes.Find(path) is { } name
-        && _services.Methods.TryFind(name, out var method) && (method.IsStream || IsWaitingCall(name));
+        && _services.Methods.TryFind(name, out var method) && (method.IsStream || SlowRequestLog.IsWaitingCall(name));
 
     private Task HandleLongCallAsync(HttpContext context, GrpcRoute? route) => route is null
         ? Calls.RunLongJsonCallAsync(context, () => HandleHttpAsync(context))

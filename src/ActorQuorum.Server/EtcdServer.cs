@@ -137,7 +137,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers) { Memory = null };
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
-        var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log);
+        var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log, loggers);
         try
         {
             await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);

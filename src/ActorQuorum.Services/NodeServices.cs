@@ -11,11 +11,13 @@ using ActorQuorum.Server.Etcd.Wire.V3Election;
 using ActorQuorum.Server.Handling;
 using ActorQuorum.Server.Locks;
 using ActorQuorum.Server.Metrics;
+using ActorQuorum.Server.Records;
 using ActorQuorum.Server.Solo;
 using ActorQuorum.Server.Streamed;
 using ActorQuorum.Server.Watches;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Server;
 
@@ -33,6 +35,9 @@ internal interface IServiceRegistry
 /// <param name="Log">The server's log.</param>
 internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instruments, TimeProvider Time, ILogger Log)
 {
+    /// <summary>Supplies the logs for the audit and for slow requests.</summary>
+    public ILoggerFactory Loggers { get; init; } = NullLoggerFactory.Instance;
+
     /// <summary>Null if the server has no separate address for administration.</summary>
     public Func<IPEndPoint?, bool>? IsAdminAddress { get; init; }
 
@@ -44,9 +49,6 @@ internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instru
 
     /// <summary>Cancelled when the stop ends watches and waits for locks.</summary>
     public CancellationToken LongCallsEnd { get; init; }
-
-    /// <summary>How many watches may read old history at once.</summary>
-    public int MaxCatchUps { get; init; } = 1;
 }
 
 /// <summary>Assembles the services of a node, for the server and for the simulator.</summary>
@@ -54,20 +56,23 @@ internal sealed class NodeServices : IDisposable
 {
     private readonly IQuorumNode _node;
     private readonly LimitOptions _limits;
-    private readonly ServerOptions _server;
     private readonly ServiceHost _host;
     private readonly AnswerMemory _memory;
+    private readonly WatchServiceOptions _watches;
+    private readonly SharedBatches _batches;
+    private readonly AuditLog _audit;
 
     public NodeServices(IQuorumNode node, LimitOptions limits, ServerOptions server, ServiceHost host)
     {
         _node = node;
         _limits = limits;
-        _server = server;
         _host = host;
         _memory = new(host.Budget, host.Time);
         Startup = new(node, limits.RequestTimeout, host.Time);
         Leader = new(node, host.Time);
-        Access = new(node, host.Time, host.IsAdminAddress, host.Log, Startup)
+        _audit = new(host.Loggers.CreateLogger(LogCategory.Audit), host.Time);
+        SlowRequests = new(host.Loggers.CreateLogger(LogCategory.SlowRequests), server, host.Time);
+        Access = new(node, host.Time, host.IsAdminAddress, _audit, Startup)
         {
             Tokens = new(host.Time) { IdleTime = server.TokenIdleTime, MaxAge = server.TokenMaxAge },
             AllowsRemoteAdministration = server.AllowsRemoteAdministration,
@@ -75,8 +80,13 @@ internal sealed class NodeServices : IDisposable
         Clients = new(host.Time, host.Log);
         Errors = new(Clients, host.Log);
         Streams = new(host.Budget, Access);
-        Handler = new(Access, Startup, Leader, Errors);
+        Handler = new(Access, Startup, Leader, Errors, _audit);
         Keys = new(node, Access, limits.RequestSizeBytes, _memory) { MaxTxnOperations = server.MaxTxnOperations };
+        _watches = new()
+        {
+            EventMemory = host.Budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches, ProgressPeriod = server.ProgressInterval,
+        };
+        _batches = new(_watches, host.Time);
     }
 
     public StartupGate Startup { get; }
@@ -89,6 +99,8 @@ internal sealed class NodeServices : IDisposable
 
     public CallErrors Errors { get; }
 
+    public SlowRequestLog SlowRequests { get; }
+
     public StreamBudgets Streams { get; }
 
     public CallHandler Handler { get; }
@@ -98,18 +110,10 @@ internal sealed class NodeServices : IDisposable
     public void AddTo(IServiceRegistry registry)
     {
         var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, _limits.PendingRequests / 4), Clients);
-        var watches = new WatchServiceOptions
-        {
-            EventMemory = _host.Budget,
-            SpareMemory = Streams.Spare,
-            WatchMemory = Streams.Watches,
-            ProgressPeriod = _server.ProgressInterval,
-            CatchUpGate = new(_host.MaxCatchUps),
-        };
-        var streamed = new StreamedCalls(Keys, _host.Instruments, Errors);
+        var streamed = new StreamedCalls(Keys, _host.Instruments, Errors, _audit, SlowRequests);
         registry.Add(Keys, KeyValueBase.BindService);
         registry.Add(new LeaseService(_node, Access, _memory, keepAlives), Lease.BindService);
-        registry.Add(new WatchService(_node, Access, watches, _host.Time), WatchBase.BindService);
+        registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBase.BindService);
         registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         registry.Add(new MaintenanceService(_node, _host.Time), Maintenance.BindService);
@@ -126,7 +130,13 @@ internal sealed class NodeServices : IDisposable
         registry.Add(new LostKeyService(_node), Solo.Wire.LostKeys.BindService);
     }
 
-    public void Dispose() => Startup.Dispose();
+    public void Dispose()
+    {
+        Startup.Dispose();
+        _batches.Dispose();
+        _audit.Dispose();
+        SlowRequests.Dispose();
+    }
 
     private CandidateCall CreateCandidate(ServerCallContext context) =>
         new(new(_node) { Caller = Access.GetCaller(context) }, _host.LongCallsEnd);

@@ -39,6 +39,7 @@ const string Usage = """
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
+      fairness [AQ...]     the waits of a light client beside 16 scans, and beside a delete of 30,000 keys with 60 watchers
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
@@ -105,6 +106,7 @@ switch (args)
     case ["leases", var rounds]: await LeaseBenchmark.RunAsync(Number(rounds)); return 0;
     case ["watches"]: await WatchBenchmark.RunAsync(3); return 0;
     case ["watches", var rounds]: await WatchBenchmark.RunAsync(Number(rounds)); return 0;
+    case ["fairness", .. var programs]: await FairnessBenchmark.RunAsync(programs); return 0;
     case ["attack"]: await AttackBenchmark.RunAsync(1_000_000); return 0;
     case ["attack", var transactions]: await AttackBenchmark.RunAsync(Number(transactions)); return 0;
     case ["attack", var transactions, "follower"]: await AttackBenchmark.RunAsync(Number(transactions), attacksFollower: true); return 0;
@@ -115,6 +117,7 @@ switch (args)
         await CallerBenchmark.RunAsync(9);
         await LeaseBenchmark.RunAsync(3);
         await WatchBenchmark.RunAsync(3);
+        await FairnessBenchmark.RunAsync([]);
         await InProcessBenchmark.RunAsync(9);
         await JournalBenchmark.RunAsync(5);
         await LockBenchmark.RunAsync();

@@ -3,6 +3,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.Server.Tests.Etcd;
@@ -143,7 +144,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         new(ProposeAsync(command, cancellationToken));
 
     public ValueTask<CommandResult> QueryInBatchAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
         new(QueryAsync(query, consistency, cancellationToken));
 
     public virtual Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();

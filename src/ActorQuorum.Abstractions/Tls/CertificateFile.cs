@@ -69,6 +69,25 @@ internal static class CertificateFile
         return authorities.Count > 0 ? authorities : throw new CryptographicException("It has no certificate.");
     }
 
+    /// <summary>Returns the blocks with a label from a PEM file, or the whole content of a DER file.</summary>
+    /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
+    public static List<byte[]> ReadBlocks(string path, string label, int maxBytes)
+    {
+        var content = Read(path, maxBytes);
+        var text = ToText(content, maxBytes);
+        if (!IsPem(text)) return [content];
+        List<byte[]> blocks = [];
+        for (var rest = text.AsSpan(); PemEncoding.TryFind(rest, out var block); rest = rest[block.Location.End..])
+            if (rest[block.Label].SequenceEqual(label))
+                blocks.Add(Convert.FromBase64String(rest[block.Base64Data].ToString()));
+
+        // The search skips a block that is damaged, or is still being written.
+        var begun = text.AsSpan().Count($"-----BEGIN {label}-----");
+        return begun == 0 ? throw new CryptographicException($"It has no block \"{label}\".")
+            : blocks.Count < begun ? throw new CryptographicException($"A block \"{label}\" is damaged or incomplete.")
+            : blocks;
+    }
+
     /// <summary>Creates a policy that trusts only these CAs, ignores the system trust store and never downloads certificates.</summary>
     public static X509ChainPolicy CreatePolicy(X509Certificate2Collection authorities)
     {
@@ -99,12 +118,13 @@ internal static class CertificateFile
 
     private static bool IsPem(string text) => text.Contains("-----BEGIN ", StringComparison.Ordinal);
 
-    private static string ToText(byte[] content) => SavedText.ReadAll(new MemoryStream(content), MaxFileBytes);
+    private static string ToText(byte[] content, int maxBytes = MaxFileBytes) => SavedText.ReadAll(new MemoryStream(content), maxBytes);
 
-    private static byte[] Read(string path)
+    private static byte[] Read(string path, int maxBytes = MaxFileBytes)
     {
         using var file = File.OpenRead(path);
-        if (file.Length > MaxFileBytes) throw new IOException($"{path} has {file.Length} bytes, which is too large for a certificate.");
+        if (file.Length > maxBytes)
+            throw new IOException($"{path} has {file.Length} bytes, which is too large for a certificate. The limit is {maxBytes}.");
         var content = new byte[file.Length];
         file.ReadExactly(content);
         return content;

@@ -27,7 +27,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
             CheckResource("disk room", ResourceChecks.CheckDiskRoom, ProblemKind.DiskNearlyFull, ProblemKind.StoreNearDiskQuota),
             CheckResource("descriptors", ResourceChecks.CheckDescriptors, ProblemKind.DescriptorsNearlyUsed),
             CheckResource("memory", ResourceChecks.CheckMemory, ProblemKind.MemoryNearlyFull, ProblemKind.StoreNearMemoryQuota),
-            CheckCertificates(), CheckAlarms(), CheckLag(), CheckOtherProblems(),
+            CheckCertificates(), CheckAlarms(), CheckLag(), CheckBackups(), CheckOtherProblems(),
         ];
     }
 
@@ -157,6 +157,15 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         }
 
         return TakeProblems(check, ProblemKind.CannotCatchUp, ProblemKind.FollowersBehind, ProblemKind.ApplyingBehind);
+    }
+
+    /// <summary>It is skipped if no member takes automatic backups.</summary>
+    private Check CheckBackups()
+    {
+        var check = new Check("backups");
+        foreach (var member in _answering.Where(member => member.Examination is { HasBackupAgeMs: true }))
+            check.Facts.Add($"{member.Name} {member.Examination!.BackupAgeMs / TimeSpan.MillisecondsPerMinute} min ago");
+        return TakeProblems(check, ProblemKind.BackupOverdue);
     }
 
     /// <summary>Runs last, and reports the problems that no other check has taken.</summary>

@@ -43,7 +43,7 @@ internal sealed class EtcdFile(string path, IParser parser, List<string> notices
     private static string ToFlagName(string prefix, string key) => (prefix, key) switch
     {
         ("", "crl-file") => "client-crl-file",
-        ("", "allowed-cn" or "allowed-hostname") => "client-cert-allowed-hostname",
+        ("", "allowed-cn" or "allowed-hostname") => $"client-cert-{key}",
         ("peer-", "allowed-cn" or "allowed-hostname") => $"peer-cert-{key}",
         _ => key.StartsWith(prefix, StringComparison.Ordinal) ? key : prefix + key,
     };

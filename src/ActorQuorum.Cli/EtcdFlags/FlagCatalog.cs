@@ -27,6 +27,8 @@ internal static class FlagCatalog
         .. Used("auto-compaction-mode auto-compaction-retention corrupt-check-time auth-token-ttl cors host-whitelist"),
         .. Used("cert-file key-file trusted-ca-file client-cert-auth? peer-cert-file peer-key-file peer-trusted-ca-file"),
         .. Used("peer-client-cert-auth? log-level log-outputs log-format debug? version? auth-token watch-progress-notify-interval"),
+        .. Used("tls-min-version cipher-suites client-crl-file client-cert-allowed-cn client-cert-allowed-hostname"),
+        .. Used("peer-crl-file peer-cert-allowed-cn peer-cert-allowed-hostname"),
 
         .. Ignored(
             "ActorQuorum has its own storage",
@@ -71,13 +73,7 @@ internal static class FlagCatalog
         .. Refused("only the v3 API is served", "enable-v2? enable-v2v3 proxy", "off"),
         .. Refused("list the members in --initial-cluster", "discovery discovery-srv discovery-endpoints discovery-token"),
         .. Refused("generated certificates prove nothing. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
-        .. Refused("revoked certificates would be accepted. Replace the certificate authority instead", "client-crl-file peer-crl-file"),
-        .. Refused(
-            "every certificate from the authority would be accepted. Use an authority that signs only the allowed ones",
-            "client-cert-allowed-hostname peer-cert-allowed-cn peer-cert-allowed-hostname"),
         .. Refused("a member has one certificate for both directions", "peer-client-cert-file peer-client-key-file"),
-        .. Refused("the operating system's TLS policy decides. Set it there, and remove the flag", "cipher-suites"),
-        .. Refused("the operating system's TLS policy decides. Set it there, and remove the flag", "tls-min-version", "TLS1.2"),
 
         // Not etcd's own, but a popular image turns authentication on with it.
         .. Refused("authentication would stay off. Run `aq user add root` and `aq auth enable` once", "root-password root-password-file"),

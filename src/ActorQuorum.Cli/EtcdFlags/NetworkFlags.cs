@@ -6,6 +6,7 @@ namespace ActorQuorum.Cli.EtcdFlags;
 internal sealed class NetworkFlags(Translation to)
 {
     private readonly FlagSet _flags = to.Flags;
+    private bool _hasTls;
 
     public void Translate()
     {
@@ -16,6 +17,7 @@ internal sealed class NetworkFlags(Translation to)
         var client = TranslateClients();
         var members = ReadMembers(name);
         TranslatePeers(members.Values);
+        if (!_hasTls) IgnoreAll("all URLs are http", "tls-min-version", "cipher-suites");
         foreach (var (index, (member, peer)) in members.Index())
         {
             to.Set($"cluster.members.{index}.name", member, _flags["initial-cluster"] ?? _flags["name"]);
@@ -46,8 +48,10 @@ internal sealed class NetworkFlags(Translation to)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
         var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
         to.Set("server.listen", string.Join(',', listen.Select(url => url.ListenAddress)), listen[0].From);
-        if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients")) TranslateClientTls(listen[0].From);
-        else IgnoreAll("the client URLs are http", "cert-file", "key-file", "trusted-ca-file", "client-cert-auth");
+        if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients"))
+            TranslateClientTls(listen[0].From);
+        else
+            IgnoreAll("the client URLs are http", ["cert-file", "key-file", "trusted-ca-file", "client-cert-auth", .. ListRules("client")]);
 
         if (EtcdUrl.ReadAll(_flags["listen-metrics-urls"]) is [var first, ..] metrics)
         {
@@ -66,6 +70,7 @@ internal sealed class NetworkFlags(Translation to)
         to.Copy("cert-file", "server.tls.certificate");
         to.Copy("key-file", "server.tls.key");
         to.Copy("trusted-ca-file", "server.tls.authority");
+        TranslateRules("client", "server.tls");
         if (_flags["client-cert-auth"] is { IsOn: true } check)
         {
             if (_flags["trusted-ca-file"] is null) throw check.Refuse("it needs --trusted-ca-file, because the system's store is not used");
@@ -118,6 +123,7 @@ internal sealed class NetworkFlags(Translation to)
         if (!EtcdUrl.RequireOneScheme([.. all, .. members], "peers"))
         {
             IgnoreAll("the peer URLs are http", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth");
+            IgnoreAll("the peer URLs are http", ListRules("peer"));
             if (!listen.IsLoopback) to.Set("peers.insecure", true, listen.From);
             return;
         }
@@ -129,6 +135,20 @@ internal sealed class NetworkFlags(Translation to)
         to.Copy("peer-cert-file", $"{Tls}.certificate.path");
         to.Copy("peer-key-file", $"{Tls}.certificate.key");
         to.Copy("peer-trusted-ca-file", $"{Tls}.authority.path");
+        TranslateRules("peer", Tls);
+    }
+
+    private static string[] ListRules(string side) => [$"{side}-crl-file", $"{side}-cert-allowed-cn", $"{side}-cert-allowed-hostname"];
+
+    /// <summary>The version and the suites apply to both sides.</summary>
+    private void TranslateRules(string side, string section)
+    {
+        _hasTls = true;
+        to.Copy("tls-min-version", $"{section}.min-version");
+        to.Copy("cipher-suites", $"{section}.cipher-suites");
+        to.Copy($"{side}-crl-file", $"{section}.revocation-list");
+        to.Copy($"{side}-cert-allowed-cn", $"{section}.allowed-common-names");
+        to.Copy($"{side}-cert-allowed-hostname", $"{section}.allowed-hostnames");
     }
 
     /// <summary>Chooses the first URL that other machines can reach.</summary>

@@ -1,4 +1,5 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform;
 using Microsoft.Extensions.Logging;
 using Serilog.Events;
 
@@ -20,6 +21,8 @@ internal static class LogCategories
             ("ActorQuorum.Transport", levels.Transport),
             ("ActorQuorum.Roles", levels.Roles),
             ("ActorQuorum.Server", levels.Server),
+            (LogCategory.Audit, levels.Audit),
+            (LogCategory.SlowRequests, levels.SlowRequests),
             ("ActorQuorum.Cli", levels.Process),
             ("Microsoft", levels.Http),
         ];

@@ -136,6 +136,20 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     public async Task<bool> TryRenewAsync(long id) =>
         (await CallAsync((node, options) => EtcdMethods.KeepAlive(node.Calls, id, options))).TTL > 0;
 
+    /// <summary>
+    /// Whether two sides with the same cluster id are one cluster. The id depends only on names, so separate clusters can share it. A lease
+    /// tells them apart, and changes neither keys nor the revision.
+    /// </summary>
+    public async Task<bool> IsSameClusterAsync(MirrorSide other)
+    {
+        const int TtlSeconds = 300;
+        var id = Random.Shared.NextInt64(1, long.MaxValue);
+        await GrantAsync(id, TtlSeconds);
+        var isSame = await other.ReadTtlAsync(id) > 0;
+        await CallAsync((node, options) => node.Lease.LeaseRevokeAsync(new() { ID = id }, options));
+        return isSame;
+    }
+
     public CommandFailedException Explain(CallFailedException failure) => failure.Failure == CallFailure.NoQuorum
         ? new(
             ExitCode.NoQuorum,

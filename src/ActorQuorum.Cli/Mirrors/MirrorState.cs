@@ -34,11 +34,15 @@ internal sealed class MirrorState : IDisposable
     private const string ReplacedWord = "replaced";
 
     private readonly FileStream _file;
+    private readonly ulong _twinTarget;
 
     /// <param name="path">The file.</param>
     /// <param name="target">The id of the target cluster.</param>
-    public MirrorState(string path, ulong target)
+    /// <param name="targetAddresses">Its addresses. They record the direction if both clusters have the same id.</param>
+    public MirrorState(string path, ulong target, IEnumerable<string> targetAddresses)
     {
+        var addresses = Encoding.UTF8.GetBytes(string.Join(',', targetAddresses.Order(StringComparer.Ordinal)));
+        _twinTarget = BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(addresses));
         _file = new(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
         Path = path;
         Target = target;
@@ -75,6 +79,8 @@ internal sealed class MirrorState : IDisposable
     /// <summary>Whether the source was found to have another history.</summary>
     public bool IsSourceReplaced { get; private set; }
 
+    private ulong StoredTarget => Source == Target ? _twinTarget : Target;
+
     public void SaveSourceAsReplaced()
     {
         IsSourceReplaced = true;
@@ -84,7 +90,7 @@ internal sealed class MirrorState : IDisposable
 
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
     {
-        var line = $"mirror {Source:x16} {Target:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
+        var line = $"mirror {Source:x16} {StoredTarget:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
         if (Witness is { } witness) line += $" {witness.Key.ToBase64()} {witness.Revision:x} {witness.Digest:x}";
         if (Census is { } census) line += $" {census.Revision:x} {census.Keys:x}";
         if (IsSourceReplaced) line += $" {ReplacedWord}";
@@ -129,7 +135,7 @@ internal sealed class MirrorState : IDisposable
             if (rest is [var key, var revision, var digest, ..])
                 Witness = new(ByteString.FromBase64(key), (long)ReadHex(revision), ReadHex(digest));
             if (rest.Length is 2 or 5) Census = new((long)ReadHex(rest[^2]), (long)ReadHex(rest[^1]));
-            return ReadHex(target) == Target;
+            return ReadHex(target) == StoredTarget;
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {

@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Hosting;
+using ActorQuorum.Node.Backups;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.RoleScripting;
@@ -30,6 +31,7 @@ internal static class StartCheck
             var system = RealEnvironment.DescribeSystem(options, ClusterIdentity.Create(options), loggers);
             await TryAsync(NodeSystem.CheckAsync(system), problems);
             await TryAsync(Task.Run(() => EtcdServer.CheckCertificates(options)), problems);
+            await TryAsync(Task.Run(() => AutomaticBackups.Check(options)), problems);
             problems.AddRange(FindSharedPorts(options, system.Listen ?? system.Address));
         }
 

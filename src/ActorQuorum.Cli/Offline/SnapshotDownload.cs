@@ -14,7 +14,39 @@ internal static class SnapshotDownload
     private const string Incomplete = "the snapshot download was incomplete";
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public static async Task<SnapshotSummary> SaveAsync(Session session, string path, TimeSpan timeout, CancellationToken cancellationToken)
+    public static Task<SnapshotSummary> SaveAsync(Session session, string path, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AskEachAsync(session, endpoint => SaveAsync(endpoint, path, cancellationToken), timeout, cancellationToken);
+
+    /// <summary>Writes a snapshot to standard output. Once it has begun, no other node can take over.</summary>
+    /// <exception cref="CommandFailedException">The output is incomplete.</exception>
+    public static async Task PrintAsync(Session session, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (!Console.IsOutputRedirected)
+            throw new CommandFailedException(ExitCode.Usage, "a snapshot is binary, so redirect the output to a file or a program.");
+        using var output = new SnapshotOutput();
+        await AskEachAsync(session, PrintFromAsync, timeout, cancellationToken);
+        await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.");
+
+        async Task<bool> PrintFromAsync(Endpoint endpoint)
+        {
+            try
+            {
+                await endpoint.StreamAsync(
+                    (node, options) => node.Maintenance.Snapshot(new(), options), piece => output.WriteAsync(piece.Blob.Memory),
+                    cancellationToken);
+            }
+            catch (CallFailedException failure) when (output.SizeBytes > 0)
+            {
+                throw new CommandFailedException(ExitCode.Failed, $"{Incomplete}: {failure.Message}. Discard the output.", failure);
+            }
+
+            output.Complete();
+            return true;
+        }
+    }
+
+    private static async Task<T> AskEachAsync<T>(
+        Session session, Func<Endpoint, Task<T>> download, TimeSpan timeout, CancellationToken cancellationToken)
     {
         try
         {
@@ -26,11 +58,11 @@ internal static class SnapshotDownload
             throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message}.");
         }
 
-        async Task<SnapshotSummary> AttemptAsync(StreamAttempt attempt)
+        async Task<T> AttemptAsync(StreamAttempt attempt)
         {
             try
             {
-                return await SaveAsync(attempt.Endpoint, path, cancellationToken);
+                return await download(attempt.Endpoint);
             }
             catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken))
             {

@@ -92,7 +92,7 @@ internal sealed record HeartbeatReply(
 
     public MemberTrouble Trouble { get; init; }
 
-    /// <summary>Null if the follower and the leader both have the default priority, or if the follower's release has none.</summary>
+    /// <summary>Null if both members have the default priority and the follower is not slow, or if its release has none.</summary>
     public Candidacy? Candidacy { get; init; }
 }
 

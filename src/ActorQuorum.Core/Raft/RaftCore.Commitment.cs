@@ -10,7 +10,9 @@ internal sealed partial class RaftCore
     {
         if (Role != Role.Leader) return;
         var index = _memberships.Latest.GetQuorumIndex(GetMatchIndex);
-        if (index > CommitIndex && _log.TermAt(index) == Term) Commit(index);
+        if (index <= CommitIndex || _log.TermAt(index) != Term) return;
+        Commit(index);
+        _diskPace.OnCommitted(index, _now);
     }
 
     /// <summary>

@@ -18,6 +18,7 @@ internal sealed partial class RaftCore
         _leaderSince = _now;
         _transferTo = MemberId.None;
         _waitingSince.Clear();
+        _diskPace.Restart();
         _heartbeatDeadline = _now + _options.Heartbeat;
         _quorumDeadline = _now + _options.ElectionTimeout;
 
@@ -106,14 +107,14 @@ internal sealed partial class RaftCore
         if (_candidacy.TryBeginProbe(heartbeat, _now) && IsFitToLead) RequestVotes(isPreVote: true, isTransfer: false);
     }
 
-    private bool IsFitToLead => IsNodeFit && CanVote && CanCampaign;
+    private bool IsFitToLead => IsNodeFit && CanVote && CanCampaign && SlowDisk is null;
 
     private void AnswerHeartbeat(Heartbeat heartbeat, long round) =>
         Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote && !_hasLostEntries)
         {
             Session = heartbeat.Session,
             Trouble = Trouble,
-            Candidacy = _candidacy.Describe(heartbeat, IsFitToLead, _now),
+            Candidacy = _candidacy.Describe(heartbeat, IsFitToLead, isSlow: SlowDisk is not null, _now),
         });
 
     private void OnHeartbeatReply(HeartbeatReply reply)

@@ -89,7 +89,7 @@ internal sealed partial class RaftCore
 
     private void BeginOrSkipElection()
     {
-        if (_candidacy.SkipDeadline()) ForgetLeader();
+        if (_candidacy.SkipDeadline(isSlow: SlowDisk is not null)) ForgetLeader();
         else BeginPreVote();
     }
 }

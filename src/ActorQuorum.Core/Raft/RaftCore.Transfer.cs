@@ -45,12 +45,13 @@ internal sealed partial class RaftCore
         follower.MatchIndex >= CommitIndex || follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
     /// <summary>
-    /// Hands over leadership if the disk hangs. Heartbeats never touch the disk, so this node would otherwise remain the leader while
-    /// unable to apply entries. This check is not part of the Raft paper.
+    /// Hands over leadership if the disk hangs, or is much slower than those of a quorum. Heartbeats never touch the disk, so this node
+    /// would otherwise remain the leader while its clients wait. This check is not part of the Raft paper.
     /// </summary>
     private void CheckDisk()
     {
-        if (IsDiskHung) OnHandOver(_memberships.Latest);
+        if (WasRecentlyPaused) _diskPace.Restart();
+        if (_diskPace.CheckLeader(_now) || IsDiskHung) OnHandOver(_memberships.Latest);
     }
 
     private void CheckTransfer()

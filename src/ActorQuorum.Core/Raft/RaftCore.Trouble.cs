@@ -28,6 +28,9 @@ internal sealed partial class RaftCore
         : IsDiskHung ? MemberTrouble.DiskHung
         : MemberTrouble.None;
 
+    /// <summary>Set if this member has held up its clients as the leader, until its disk is fast again.</summary>
+    public SlowWrite? SlowDisk => _diskPace.Slow;
+
     /// <summary>The highest incarnation of this member that the leader knows. A new data directory needs a higher one.</summary>
     public ulong KnownIncarnation { get; private set; }
 

@@ -15,6 +15,7 @@ internal sealed partial class RaftCore
     private readonly SplitMix64 _random;
     private readonly MembershipHistory _memberships;
     private readonly OwnCandidacy _candidacy;
+    private readonly DiskPace _diskPace = new();
     private readonly Effects _effects = new();
     private readonly LogCursor _applyCursor = new(MemberId.None);
     private readonly List<RaftMessage> _outbox = [];
@@ -192,6 +193,7 @@ internal sealed partial class RaftCore
         if (_persistSequence == _durableSequence) _diskLastHeard = _now;
         _persistSequence++;
         if (_isStateChanged) _stateSequence = _persistSequence;
+        if (!entries.IsEmpty) _diskPace.OnWriteBegun(_persistSequence, _log.LastIndex, _now);
         _effects.Persist = new(
             _options.Group, _isStateChanged ? _state : null, truncateFrom, entries,
             _log.LastIndex, _log.Generation, _persistSequence, [.. _onceDurable]) { Base = logBase };
@@ -215,6 +217,8 @@ internal sealed partial class RaftCore
     {
         _durableSequence = Math.Max(_durableSequence, persisted.Sequence);
         _diskLastHeard = _now;
+        if (Role == Role.Leader && WasRecentlyPaused) _diskPace.Restart();
+        _diskPace.OnDurable(persisted.Sequence, _now);
         _log.Acknowledge(persisted.LastIndex, persisted.Generation);
         AllowVoteByBinding();
         CountOwnVote();

@@ -36,6 +36,7 @@ internal sealed class HostedApi : IDisposable
 
     private readonly IServiceProvider _services;
     private readonly NodeOptions _options;
+    private readonly ILoggerFactory _loggers;
     private readonly ILogger _log;
     private readonly Lazy<EtcdApi> _api;
     private readonly CancellationTokenSource _abort = new();
@@ -54,7 +55,8 @@ internal sealed class HostedApi : IDisposable
 
         // The node's own server exports the metrics, if there is one.
         _options = hasOwnServer ? options with { Metrics = new() } : options;
-        _log = hostServices.GetRequiredService<ILoggerFactory>().CreateLogger<EtcdServer>();
+        _loggers = hostServices.GetRequiredService<ILoggerFactory>();
+        _log = _loggers.CreateLogger<EtcdServer>();
         _api = new(Create);
         var lifetime = hostServices.GetRequiredService<IHostApplicationLifetime>();
         lifetime.ApplicationStarted.Register(() => OnStarted(hasOwnServer));
@@ -161,7 +163,7 @@ internal sealed class HostedApi : IDisposable
 
     private EtcdApi Create() => new(
         _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
-        admin: null, isTls: null, TimeProvider.System, _log);
+        admin: null, isTls: null, TimeProvider.System, _log, _loggers);
 
     /// <summary>Limits how long Kestrel waits for this API's calls. It would otherwise wait for open watches until its timeout.</summary>
     private async Task DrainAsync()

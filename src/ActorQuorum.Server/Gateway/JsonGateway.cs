@@ -14,8 +14,7 @@ namespace ActorQuorum.Server.Gateway;
 
 /// <summary>etcd's JSON gateway. Each path maps to a gRPC method. The body contains one request, or several for a stream.</summary>
 internal sealed class JsonGateway(
-    GatewayMethods methods, LeaderRequirement leader, int messageLimitBytes, MemoryBudget budget, StreamBudgets streams,
-    SlowClientGuard clients, ServerInstruments instruments, TimeProvider time)
+    GatewayMethods methods, NodeServices node, int messageLimitBytes, MemoryBudget budget, ServerInstruments instruments, TimeProvider time)
 {
     // How much larger a JSON body may be than the gRPC message limit. Base64 adds a third, and the rest allows for field names, white
     // space and unknown fields.
@@ -62,6 +61,7 @@ internal sealed class JsonGateway(
         finally
         {
             instruments.RecordCall(ServerInstruments.Json, path, code, startedAt, method.IsStream);
+            if (!method.IsStream) node.SlowRequests.OnEnd(path, HttpCall.Of(context), code, startedAt);
         }
     }
 
@@ -74,12 +74,12 @@ internal sealed class JsonGateway(
             return await FailAsync(context, new Status(StatusCode.InvalidArgument, $"invalid grpc-timeout: {header}"));
         }
 
-        if (leader.ShouldReject(HttpCall.Of(context)))
+        if (node.Leader.ShouldReject(HttpCall.Of(context)))
         {
             return await FailAsync(context, ErrorTable.NoLeader);
         }
 
-        using var memory = method.IsStream ? streams.TryOpen(HttpCall.Of(context))
+        using var memory = method.IsStream ? node.Streams.TryOpen(HttpCall.Of(context))
             : budget.TryTake(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
             : null;
         return await (memory is null ? FailAsync(context, ErrorTable.TooManyRequests) : CallAsync(context, path, method, timeout));
@@ -88,7 +88,7 @@ internal sealed class JsonGateway(
     private async Task<StatusCode> CallAsync(HttpContext context, string path, GatewayMethod method, TimeSpan timeout)
     {
         var call = HttpCall.Of(context);
-        await using var supervision = method.IsStream ? leader.Supervise(call) : null;
+        await using var supervision = method.IsStream ? node.Leader.Supervise(call) : null;
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted);
         cancellation.CancelAfter(timeout);
         var deadline = timeout == Timeout.InfiniteTimeSpan ? DateTime.MaxValue : DateTime.UtcNow + timeout;
@@ -101,7 +101,7 @@ internal sealed class JsonGateway(
         var exchange = new SingleExchange(call, method.Tally);
         var (code, reply) = await AnswerAsync(context, method, call, exchange);
         reply.WriteHeaders(context.Response);
-        if (code != StatusCode.OK || exchange.Rest.IsEmpty) await clients.WriteAsync(call, reply.Body);
+        if (code != StatusCode.OK || exchange.Rest.IsEmpty) await node.Clients.WriteAsync(call, reply.Body);
         else await WriteLongAsync(context, exchange.Answer!, exchange.Rest);
         return code;
     }
@@ -116,7 +116,7 @@ internal sealed class JsonGateway(
         {
             json.Write(rest.Span, ref offset, body, SlowClientGuard.PieceBytes);
             if (offset == rest.Length) json.End(body);
-            if (!await clients.WriteAsync(HttpCall.Of(context), rest: default)) return;
+            if (!await node.Clients.WriteAsync(HttpCall.Of(context), rest: default)) return;
         }
     }
 
@@ -162,7 +162,7 @@ internal sealed class JsonGateway(
             rate.MinDataRate = null;
         }
 
-        var answers = new GatewayResponseWriter(context.Response, clients, budget, method.Tally);
+        var answers = new GatewayResponseWriter(context.Response, node.Clients, budget, method.Tally);
         call.JsonStream = new(method.Tally.RecordSent, answers.Chunks);
         try
         {

@@ -60,6 +60,7 @@ internal sealed class DirectCalls(
             if (deadline is not null) GetTimeLeft(timeout, startedAt);
             route.Tally.RecordReceived(message.Length - Command.PrefixBytes);
 
+            call.Trace.OnReceived();
             var request = node.Keys.Prepare(route.StoreKind!.Value, message, call);
             var sending = node.Keys.SendAsync(request, cancellationToken);
 
@@ -69,6 +70,7 @@ internal sealed class DirectCalls(
             // The answer to most writes is only a header.
             var isBare = result is { IsSuccess: true, Payload.IsEmpty: true };
             var answer = isBare ? s_bare : await node.Keys.AnswerAsync(request, result, call, cancellationToken);
+            call.Trace.OnAnswered();
 
             // Kestrel would buffer and copy what is written before the start.
             context.Response.ContentType = GrpcMiddleware.ContentType;
@@ -84,7 +86,7 @@ internal sealed class DirectCalls(
         }
         catch (Exception error) when (isDirect && !context.Response.HasStarted)
         {
-            var refusal = node.Errors.ToRefusal(error, call);
+            var refusal = node.Handler.Refuse(error, request: null, call);
             GrpcMiddleware.Refuse(context.Response, refusal.Status, refusal.Trailers);
             code = refusal.StatusCode;
         }
@@ -93,6 +95,7 @@ internal sealed class DirectCalls(
             deadline?.Dispose();
             budget.Return(takenBytes);
             if (isDirect) instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt);
+            if (isDirect) node.SlowRequests.OnEnd(route.Method.FullName, call, code, startedAt);
             drain.EndShortCall();
         }
     }

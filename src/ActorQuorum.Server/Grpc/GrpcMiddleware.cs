@@ -118,6 +118,7 @@ internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, Me
             budget.Return(takenBytes);
             stream?.Dispose();
             instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, !isUnary);
+            if (isUnary) node.SlowRequests.OnEnd(route.Method.FullName, call, code, startedAt);
         }
     }
 

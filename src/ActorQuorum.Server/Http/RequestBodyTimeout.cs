@@ -7,7 +7,8 @@ namespace ActorQuorum.Server.Http;
 /// <summary>Times out a request whose body arrives too slowly, because it holds memory that other requests need.</summary>
 internal sealed class RequestBodyTimeout : IDisposable
 {
-    private readonly CancellationTokenSource _timeout;
+    private readonly CancellationTokenSource _timeout = new();
+    private readonly Patience _patience;
     private readonly CancellationTokenSource _cancellation;
     private readonly TimeProvider _time;
     private ClientWaits.Wait? _wait;
@@ -16,7 +17,7 @@ internal sealed class RequestBodyTimeout : IDisposable
     public RequestBodyTimeout(TimeProvider time, CancellationToken cancellationToken)
     {
         _time = time;
-        _timeout = new(SlowClientGuard.Timeout, time);
+        _patience = new(time, SlowClientGuard.Timeout, Expire);
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _timeout.Token);
     }
 
@@ -47,13 +48,14 @@ internal sealed class RequestBodyTimeout : IDisposable
     {
         if (totalBytes < _nextBytes) return;
         _nextBytes = totalBytes + SlowClientGuard.ChunkBytes;
-        _timeout.CancelAfter(SlowClientGuard.Timeout);
+        _patience.Restart();
         _wait?.ReportProgress();
     }
 
     public void Dispose()
     {
         _wait?.Dispose();
+        _patience.Dispose();
         _cancellation.Dispose();
         _timeout.Dispose();
     }

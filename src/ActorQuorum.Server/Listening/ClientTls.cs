@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.Logging;
@@ -16,13 +17,17 @@ internal sealed class ClientTls
     private readonly RefusedConnectionLog _refusalLog;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
+    private readonly HandshakeRules _handshake;
     private readonly ReloadedFiles<LoadedCertificates> _files;
 
     /// <exception cref="IOException">A file cannot be used.</exception>
     public ClientTls(ServerTlsOptions options, RefusedConnectionLog refusalLog, ILogger log, TimeProvider time)
     {
         (_options, _refusalLog, _log, _time) = (options, refusalLog, log, time);
-        string?[] paths = [options.Certificate, options.Key, options.Authority];
+        _handshake = new(options.MinVersion, options.CipherSuites, (key, problem) => new IOException($"server.tls.{key} {problem}"));
+        if (CertificateRules.FindProblem(options.AllowedHostNames) is { } wrongHost)
+            throw new IOException($"server.tls.allowed-hostnames {wrongHost}");
+        string?[] paths = [options.Certificate, options.Key, options.Authority, options.RevocationList];
         _files = new(paths.OfType<string>(), ReadFiles, OnReload, time);
         WarnIfExpired(_files.Current.Certificate.TargetCertificate);
         if (AllowsPlain) log.LogWarning("clients can still connect without TLS: remove server.tls.allow-plain when all of them use it");
@@ -44,10 +49,12 @@ internal sealed class ClientTls
             ServerCertificateContext = files.Certificate,
             ApplicationProtocols = s_protocols,
             AllowRenegotiation = false,
+            EnabledSslProtocols = _handshake.Protocols,
+            CipherSuitesPolicy = _handshake.Suites,
             ClientCertificateRequired = _options.ClientCertificates != ClientCertificates.Off,
             CertificateChainPolicy = CertificateFile.CreatePolicy(files.Authorities),
             RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                (validationError = Validate(certificate, chain, errors)) is null,
+                (validationError = Validate(certificate, chain, errors, files.Rules)) is null,
         };
         try
         {
@@ -69,7 +76,7 @@ internal sealed class ClientTls
     }
 
     /// <summary>Returns why a client's certificate is refused, or null.</summary>
-    private string? Validate(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+    private string? Validate(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors, CertificateRules rules)
     {
         if (certificate is not X509Certificate2 presented)
         {
@@ -78,11 +85,12 @@ internal sealed class ClientTls
                 : null;
         }
 
-        return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
+        var refusal = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 presented, chain, "its certificate is not valid for client authentication",
-                "its certificate is not signed by an authority in server.tls.authority") + $": {presented.Subject}"
-            : null;
+                "its certificate is not signed by an authority in server.tls.authority")
+            : rules.Check(presented, chain);
+        return refusal is null ? null : $"{refusal}: {presented.Subject}";
     }
 
     private static string DescribeFailure(Exception cause)
@@ -104,7 +112,10 @@ internal sealed class ClientTls
 
     private LoadedCertificates ReadFiles() => new(
         Read("certificate", _options.Certificate, path => CertificateFile.ReadWithPrivateKey(path, _options.Key, _options.Password)),
-        _options.Authority is { } authority ? Read("authority", authority, CertificateFile.ReadAuthorities) : []);
+        _options.Authority is { } authority ? Read("authority", authority, CertificateFile.ReadAuthorities) : [],
+        new(
+            "server.tls", _options.RevocationList is { } list ? Read("revocation-list", list, path => new RevokedCertificates(path)) : null,
+            _options.AllowedCommonNames, _options.AllowedHostNames));
 
     private static T Read<T>(string key, string path, Func<string, T> read)
     {
@@ -145,5 +156,6 @@ internal sealed class ClientTls
         }
     }
 
-    private sealed record LoadedCertificates(SslStreamCertificateContext Certificate, X509Certificate2Collection Authorities);
+    private sealed record LoadedCertificates(
+        SslStreamCertificateContext Certificate, X509Certificate2Collection Authorities, CertificateRules Rules);
 }

@@ -5,6 +5,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
@@ -18,7 +19,8 @@ namespace ActorQuorum.Server.Auth;
 /// authentication is disabled, it rejects only administrative calls from other machines.
 /// </summary>
 internal sealed class CallAccess(
-    IQuorumNode node, TimeProvider time, Func<IPEndPoint?, bool>? isAdminAddress = null, ILogger? log = null, StartupGate? startup = null)
+    IQuorumNode node, TimeProvider time, Func<IPEndPoint?, bool>? isAdminAddress = null, AuditLog? audit = null,
+    StartupGate? startup = null)
 {
     private const string Bearer = "Bearer ";
 
@@ -37,7 +39,6 @@ internal sealed class CallAccess(
     }.ToFrozenDictionary(StringComparer.Ordinal).GetAlternateLookup<ReadOnlySpan<char>>();
 
     private readonly IServedNode? _node = IServedNode.Of(node);
-    private readonly UnknownUserLog _unknownUsers = new(log ?? NullLogger.Instance, time);
 
     private enum Rule
     {
@@ -216,10 +217,17 @@ internal sealed class CallAccess(
     {
         if (!auth.IsEnabled) return default;
         var call = ClientCall.Of(context);
+        var caller = Authenticate(auth, call);
+        call.Trace.User = caller.User;
+        return caller;
+    }
+
+    private Caller Authenticate(AuthState auth, ClientCall call)
+    {
         if (FindToken(call) is not { } token) return GetCertifiedCaller(auth, call);
         if (Tokens.Find(auth, token) is { } caller) return caller;
         if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name) && !IsStarting)
-            _unknownUsers.Add(name, "token", call.Client?.Address);
+            audit?.OnUnknownUser(name, "token", call.Client);
         throw AuthRefusal.BadToken.ToException();
     }
 
@@ -228,7 +236,7 @@ internal sealed class CallAccess(
     {
         if (call.Certificate is not { } certificate) return default;
         if (auth.Users.TryGetValue(certificate.Name, out var user)) return user.ToCaller();
-        if (!IsStarting) _unknownUsers.Add(certificate.Name, "certificate", call.Client?.Address);
+        if (!IsStarting) audit?.OnUnknownUser(certificate.Name, "certificate", call.Client);
         throw AuthRefusal.Denied.ToException();
     }
 }

@@ -34,6 +34,8 @@ internal abstract class ClientCall : ServerCallContext
 
     public abstract CertificateUser? Certificate { get; }
 
+    public CallTrace Trace => field ??= new(this);
+
     /// <summary>Whether the call came through the JSON gateway.</summary>
     public bool IsJson { get; set; }
 
@@ -121,6 +123,7 @@ internal abstract class ClientCall : ServerCallContext
         Memory = null;
         LongAnswer = null;
         HasLostLeader = false;
+        Trace.Reset();
     }
 
     protected sealed override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>

@@ -1,5 +1,6 @@
 using System.IO.Pipelines;
 using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Errors;
 using Microsoft.Extensions.Logging;
 
@@ -28,18 +29,13 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
     {
         if (flush.IsCompleted) return await flush;
         var flushing = flush.AsTask();
-        try
-        {
-            if (memory is null) return await flushing.WaitAsync(Timeout, time);
-            using (var wait = memory.Budget.Waits.Begin(memory, time))
-                await Task.WhenAny(flushing, wait.Reclaimed).WaitAsync(Timeout, time);
-        }
-        catch (TimeoutException)
-        {
+        var expired = new TaskCompletionSource(Scheduler.ContinueLater);
+        using (var wait = memory?.Budget.Waits.Begin(memory, time, flushing))
+        using (new Patience(time, Timeout, () => expired.TrySetResult()))
+            await Task.WhenAny(flushing, expired.Task, wait?.Reclaimed ?? expired.Task);
+        if (expired.Task.IsCompleted && !flushing.IsCompleted)
             throw new StalledClientException($"it read less than {ChunkBytes >> 10} KiB in {Timeout.TotalSeconds} s");
-        }
-
-        return memory.SizeBytes > 0
+        return memory is not { SizeBytes: 0 }
             ? await flushing
             : throw new StalledClientException("it had stopped reading, and other clients needed its memory (limits.client-memory)");
     }

@@ -1,8 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Node;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 
@@ -12,7 +14,10 @@ namespace ActorQuorum.Server.Etcd;
 /// <param name="Bytes">The command or the query.</param>
 /// <param name="Read">The consistency of a query. Null for a command.</param>
 /// <param name="IsJson">Whether the request came through the JSON gateway.</param>
-internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson);
+internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson)
+{
+    public Requester? Requester { get; init; }
+}
 
 /// <summary>
 /// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
@@ -30,21 +35,26 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     public StoreRequest Prepare(CommandKind kind, byte[] request, ClientCall call)
     {
         var read = Validate(kind, ref request);
-        var bytes = Encode(kind, request, read, access.GetCaller(call));
-        return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson);
+        var caller = access.GetCaller(call);
+        var bytes = Command.AddPrefix(request, kind, caller);
+        LogText.Note(bytes, call.Trace);
+        Check(bytes, read, caller);
+        return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson) { Requester = call.Trace };
     }
 
     /// <summary>Prepares a call of a stream, whose metadata does not apply to it.</summary>
     public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
     {
         var read = Validate(kind, ref request);
-        return new(Encode(kind, request, read, caller), read, IsJson: false);
+        var bytes = Command.AddPrefix(request, kind, caller);
+        Check(bytes, read, caller);
+        return new(bytes, read, IsJson: false);
     }
 
     public ValueTask<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
     {
         if (request.Read is { } read)
-            return _batched?.QueryInBatchAsync(request.Bytes, read, cancellationToken)
+            return _batched?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
                 ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
 
         // A write can have a very large response. Converting it to JSON would delay the rest of the batch.
@@ -68,13 +78,12 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return await AnswerAsync(request, await SendAsync(request, cancellationToken), call, cancellationToken);
     }
 
-    private ReadOnlyMemory<byte> Encode(CommandKind kind, byte[] request, Consistency? read, in Caller caller)
+    private void Check(ReadOnlyMemory<byte> bytes, Consistency? read, in Caller caller)
     {
         if (read == Consistency.Serializable) access.CheckUser(caller);
-        var bytes = Command.AddPrefix(request, kind, caller);
 
         // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
-        return read is null && bytes.Length > requestLimitBytes ? throw ErrorTable.TooLarge.ToException() : bytes;
+        if (read is null && bytes.Length > requestLimitBytes) throw ErrorTable.TooLarge.ToException();
     }
 
     /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
@@ -122,6 +131,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         if (request.Read is not null && result.Error == Refusal.NoMemory.Error) return null;
         if (EarlyRefusals.HasIgnoredCertificate(result.Error, call)) throw ErrorTable.NoLeader.ToException();
         var payload = result.OrThrow().Payload;
+        call.Trace.AnswerBytes = payload.Length;
         if (memory.TryReserve(payload, call) is not { } writtenBytes)
         {
             var refusal = request.Read is null ? Refusal.AnswerLost : memory.GetRefusal(payload.Length);

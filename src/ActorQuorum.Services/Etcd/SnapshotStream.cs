@@ -27,7 +27,7 @@ internal static class SnapshotStream
         CancellationToken cancellationToken)
     {
         using var ownedExport = export;
-        using var stalled = new CancellationTokenSource(s_timeout, time);
+        using var stalled = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, export.Aborted, stalled.Token);
         var chunk = new byte[ChunkBytes];
         for (long offset = 0; offset < export.SizeBytes;)
@@ -42,6 +42,8 @@ internal static class SnapshotStream
             };
             try
             {
+                stalled.CancelAfter(s_timeout);
+
                 // Cancel only the wait. Cancelling the write would end the call without a status.
                 await client.WriteAsync(response, CancellationToken.None).WaitAsync(cancellation.Token);
             }
@@ -55,7 +57,8 @@ internal static class SnapshotStream
                 throw;
             }
 
-            stalled.CancelAfter(s_timeout);
+            // The next read can be slow, which is not the client's fault.
+            stalled.CancelAfter(Timeout.InfiniteTimeSpan);
         }
     }
 }

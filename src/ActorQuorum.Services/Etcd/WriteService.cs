@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
@@ -49,6 +50,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
     {
         if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Refusal.MalformedMessage.ToException();
         var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
+        LogText.Note(command, ClientCall.Of(context).Trace);
         var result = await node.ProposeAsync(command, context.CancellationToken);
         return new() { Refused = UnsafeByteOperations.UnsafeWrap(result.OrThrow().Payload) };
     }

@@ -1,13 +1,14 @@
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Records;
 using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Handling;
 
-/// <summary>Takes a call from any transport to its service. It authorizes the call, and gives each failure its status.</summary>
-internal sealed class CallHandler(CallAccess access, StartupGate startup, LeaderRequirement leader, CallErrors errors)
+/// <summary>Takes a call from any transport to its service. It authorizes and records it, and gives each failure a status.</summary>
+internal sealed class CallHandler(CallAccess access, StartupGate startup, LeaderRequirement leader, CallErrors errors, AuditLog audit)
 {
     /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
     public async Task<Status> WaitForStartAsync(ClientCall call, IMethod method)
@@ -26,18 +27,25 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
         var early = access.EarlyRefusals;
         try
         {
+            call.Trace.OnReceived();
             access.Check(request, call);
             if (startup.Progress is not null) await startup.WaitForReplayAsync(request, call);
-            return await service(request, call);
+            var answer = await service(request, call);
+            if (AuditEvent.Of(request, call.Method) is { } action) audit.OnSuccess(action, call);
+            return answer;
         }
         catch (RpcException refusal) when (
             early.Includes(refusal.Status) || EarlyRefusals.HasIgnoredCertificate(refusal.Status.Detail, call))
         {
             throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : EarlyRefusals.GetReplacement(request)).ToException();
         }
-        catch (Exception error) when (error is not RpcException)
+        catch (Exception error)
         {
-            throw errors.ToRefusal(error, call);
+            throw Refuse(error, request, call);
+        }
+        finally
+        {
+            call.Trace.OnAnswered();
         }
     }
 
@@ -52,13 +60,24 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
         where TRequest : class
         where TResponse : class => HandleStreamAsync(request: null, call, () => service(requests, answers, call));
 
+    /// <summary>Returns the status of a failed call, and records it.</summary>
+    public RpcException Refuse(Exception error, object? request, ClientCall call)
+    {
+        var refusal = errors.ToRefusal(error, call);
+        audit.OnFailure(request, call, refusal.Status);
+        return refusal;
+    }
+
     private async Task HandleStreamAsync(object? request, ClientCall call, Func<Task> serve)
     {
         var early = access.EarlyRefusals;
         try
         {
             access.Check(request, call);
+            var action = AuditEvent.Of(request, call.Method);
+            if (action is not null) audit.OnSuccess(action, call, "begun");
             await serve();
+            if (action is not null) audit.OnSuccess(action, call);
 
             // A service can return normally after its cancellation.
             if (call.HasLostLeader) throw ErrorTable.NoLeader.ToException();
@@ -71,9 +90,9 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
         {
             throw ErrorTable.InvalidMessage.ToException();
         }
-        catch (Exception error) when (error is not RpcException)
+        catch (Exception error)
         {
-            throw errors.ToRefusal(error, call);
+            throw Refuse(error, request, call);
         }
     }
 }

@@ -26,7 +26,7 @@ internal sealed class CallService(
     {
         var call = ClientCall.Of(context);
         if (FindCaller(call) is null) return;
-        var open = new OpenCalls(calls, budget);
+        var open = new OpenCalls(calls, budget, new(call.Client));
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
         using var abort = context.CancellationToken.UnsafeRegister(static open => ((OpenCalls)open!).Abandon(), open);
 

@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using Grpc.Core;
 
@@ -12,7 +13,7 @@ namespace ActorQuorum.Server.Streamed;
 /// The calls of one stream, from their start until their answers are sent. It limits their number and their memory, and ends each at its
 /// deadline. One thread starts calls, another takes the answers, and any thread completes a call.
 /// </summary>
-internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
+internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget, StreamClient client)
 {
     public const int MaxCalls = 1024;
 
@@ -125,7 +126,7 @@ internal sealed class OpenCalls(StreamedCalls calls, MemoryBudget budget)
 
     private async Task RunAsync(StreamedCall call, Caller caller, CancellationTokenSource cancellation, int sizeBytes)
     {
-        var answer = await calls.AnswerAsync(call, caller, cancellation.Token);
+        var answer = await calls.AnswerAsync(call, caller, client, cancellation.Token);
         lock (_gate)
         {
             _running.Remove(call.Id);

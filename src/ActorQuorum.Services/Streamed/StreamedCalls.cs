@@ -6,6 +6,7 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Metrics;
+using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
@@ -14,7 +15,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Streamed;
 
 /// <summary>Answers one call of a stream as its unary method would, and counts it as a call of that method.</summary>
-internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments instruments, CallErrors errors)
+internal sealed class StreamedCalls(
+    KeyValueService keys, ServerInstruments instruments, CallErrors errors, AuditLog audit, SlowRequestLog slow)
 {
     private readonly MethodTally _put = CreateTally("etcdserverpb.KV", CommandKind.Put);
     private readonly MethodTally _delete = CreateTally("etcdserverpb.KV", CommandKind.DeleteRange);
@@ -33,14 +35,15 @@ internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments inst
 
     /// <summary>Never throws.</summary>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
-    public async ValueTask<StreamedAnswer> AnswerAsync(StreamedCall call, Caller caller, CancellationToken cancellationToken)
+    public async ValueTask<StreamedAnswer> AnswerAsync(
+        StreamedCall call, Caller caller, StreamClient client, CancellationToken cancellationToken)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
         var kind = (CommandKind)call.Kind;
         StreamedAnswer answer;
         try
         {
-            answer = ToAnswer(kind, await keys.SendAsync(Prepare(kind, call, caller), cancellationToken));
+            answer = ToAnswer(kind, await keys.SendAsync(Prepare(kind, call, caller) with { Requester = client }, cancellationToken));
         }
 #pragma warning disable CA1031 // The client gets every error as a status.
         catch (Exception error)
@@ -54,6 +57,7 @@ internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments inst
         var tally = GetTally(kind);
         instruments.RecordStart(tally);
         instruments.RecordCall(ServerInstruments.Grpc, tally.Method.FullName, (StatusCode)answer.Code, startedAt);
+        Record(call, answer, caller.User, client, Scheduler.Time.GetElapsedTime(startedAt));
         return answer;
     }
 
@@ -77,6 +81,21 @@ internal sealed class StreamedCalls(KeyValueService keys, ServerInstruments inst
         // A timer can fire a little early.
         var isLate = call.TimeoutMs > 0 && Scheduler.Time.GetElapsedTime(startedAt).TotalMilliseconds >= call.TimeoutMs - 20;
         return isLate ? Interruption.ByDeadline : Interruption.ByClient;
+    }
+
+    private void Record(StreamedCall call, StreamedAnswer answer, string? user, StreamClient client, TimeSpan total)
+    {
+        var (kind, code) = ((CommandKind)call.Kind, (StatusCode)answer.Code);
+        var isDenied = AuditLog.IsDenial(code, answer.Error);
+        var isSlow = slow.IsWorthALine(total, Math.Max(call.Request.Length, answer.Response.Length));
+        if (!isDenied && !isSlow) return;
+        var (method, range) = (GetTally(kind).Method.FullName, LogText.DescribeKeys(kind, call.Request.Memory));
+        if (isDenied) audit.OnDenied(method, range, user, client.Address);
+        if (!isSlow) return;
+        slow.Write(new(method, range, user, client.Address, code, total)
+        {
+            RequestBytes = call.Request.Length, AnswerBytes = answer.Response.Length,
+        });
     }
 
     private MethodTally GetTally(CommandKind kind) => kind switch

@@ -1,6 +1,7 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.History;
@@ -14,8 +15,7 @@ namespace ActorQuorum.Server.Watches;
 /// events, or one large one. A response of any size therefore needs little memory, and a waiting stream needs none for its events.
 /// </summary>
 internal sealed class EventSender(
-    WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time,
-    CancellationToken cancellationToken)
+    WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time, ReadTurn turn)
 {
     // The most bytes that field names add to an event in JSON.
     private const int JsonEventBytes = 256;
@@ -43,8 +43,14 @@ internal sealed class EventSender(
             for (var hasMore = sizing.MoveNext() && writing.MoveNext() && measuring?.MoveNext() != false; hasMore;)
             {
                 var (count, sizeBytes) = (0, 0L);
-                do (count, sizeBytes, hasMore) = (count + 1, sizeBytes + sizing.Current.SizeBytes, sizing.MoveNext());
+                do
+                {
+                    sizeBytes += sizing.Current.SizeBytes;
+                    hasMore = sizing.MoveNext();
+                    if (++count % StreamWatch.MaxListed == 0) await Task.Yield();
+                }
                 while (hasMore && !(watch.WantsFragments && sizeBytes + sizing.Current.SizeBytes > options.FragmentBytes));
+
                 ThrowIfTooLarge(sizeBytes);
                 var answer = new WatchAnswer(header, watch.Id) { IsFragment = hasMore, LaterBytes = (int)sizeBytes };
                 if (measuring is not null) answer = await TryMeasureJsonAsync(answer, measuring, count);
@@ -76,7 +82,7 @@ internal sealed class EventSender(
     public async ValueTask WaitForMemoryAsync()
     {
         await output.FlushAsync();
-        await Task.Delay(s_memoryRetryDelay, time, cancellationToken);
+        await Task.Delay(s_memoryRetryDelay, time, turn.CancellationToken);
     }
 
     private static ValueUnavailableException Compacted() => new(ValueProblem.Gone, null, "They have been compacted.");
@@ -113,6 +119,7 @@ internal sealed class EventSender(
             if (!await WaitForLoadAsync()) return null;
             foreach (var field in _fields!) jsonBytes += json.Measure(field);
             _fields = null;
+            if (count > StreamWatch.MaxListed) await Task.Yield();
         }
 
         return answer with { JsonBytes = jsonBytes + json.EndBytes };
@@ -149,6 +156,7 @@ internal sealed class EventSender(
             _fields = null;
             if (count == 0) output.End();
             if (output.IsFull) await output.FlushAsync();
+            if (count > StreamWatch.MaxListed) await Task.Yield();
         }
 
         return true;
@@ -206,7 +214,7 @@ internal sealed class EventSender(
         try
         {
             // The reading thread gets a copy, because it can outlive a cancelled call.
-            _fields = await reader.RunAsync((encoder, events: _piece.ToArray()), static piece => Encode(piece), cancellationToken);
+            _fields = await reader.RunAsync((encoder, events: _piece.ToArray()), static piece => Encode(piece), turn);
             return true;
         }
         finally

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Watches;
 
@@ -8,8 +9,13 @@ internal sealed class StreamWatch(long id)
 {
     public const int MaxChanges = 1000;
 
-    public const int MaxListed = 1024;
+    /// <summary>A read on a shared thread never fills the list.</summary>
+    public const int MaxListed = ReadMeter.SharedSteps + 1;
+
     private const int MaxBatchValueBytes = 1 << 20;
+
+    // Limits the size of a batch, so that the other watches of the stream get their turn.
+    private static readonly WatchLimits s_limits = new(MaxChanges, MaxBytes: 64 << 10, MaxListed);
 
     public long Id { get; } = id;
 
@@ -33,13 +39,40 @@ internal sealed class StreamWatch(long id)
 
     public bool IsClosed { get; set; }
 
-    /// <summary>
-    /// Like <see cref="Watch.Read"/>, but previous values count too, because they may have to be loaded from the disk. A batch exceeds
-    /// <see cref="MaxBatchValueBytes"/> only if it is a single revision. Of a very large one, the list gets only the first changes.
-    /// </summary>
-    public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, long maxBytes)
+    /// <summary>Whether the watch has been up to date, and has not begun a <see cref="Hold"/> since.</summary>
+    public bool IsLive { get; set; }
+
+    /// <summary>Keeps the history while this watch gets a large revision, and catches up afterwards.</summary>
+    public IDisposable? Hold { get; set; }
+
+    /// <summary>Returns a watch at the same position, which any one thread can read.</summary>
+    public StreamWatch Copy() => new(Id) { Changes = Changes.Copy(), WantsPrevious = WantsPrevious, WantsFragments = WantsFragments };
+
+    /// <summary>Reads a batch into an empty list. Of a very large revision, the list gets only the first changes.</summary>
+    public WatchState ReadBatch(List<KeyVersion> changes) =>
+        Shorten(changes, Changes.Read(changes, s_limits.MaxChanges, s_limits.MaxBytes, s_limits.MaxListed));
+
+    /// <summary>Like <see cref="ReadBatch"/>. Returns null if the read is long, or needs the disk.</summary>
+    public WatchState? TryReadAtOnce(List<KeyVersion> changes) =>
+        Changes.TryReadAtOnce(changes, s_limits) is { } state ? Shorten(changes, state) : null;
+
+    /// <summary>Like <see cref="ReadBatch"/>, but a long read continues on another thread.</summary>
+    public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, ReadTurn turn) =>
+        Shorten(changes, await Changes.ReadAsync(changes, s_limits, turn));
+
+    /// <summary>Returns all events of a batch.</summary>
+    public IEnumerable<WatchEvent> GetEvents(List<KeyVersion> changes)
     {
-        var state = await Changes.ReadAsync(changes, MaxChanges, maxBytes, MaxListed);
+        foreach (var change in changes.Count < MaxListed ? changes : Changes.ReadRevision(changes[0].ModRevision))
+            yield return new(change, GetPrevious(change));
+    }
+
+    /// <summary>
+    /// Counts previous values too, because they may have to be loaded from the disk. A batch exceeds <see cref="MaxBatchValueBytes"/> or
+    /// fills its list only if it is a single revision.
+    /// </summary>
+    private WatchState Shorten(List<KeyVersion> changes, WatchState state)
+    {
         var (sizeBytes, revisionStart) = (0L, 0);
         for (var i = 0; i < changes.Count; i++)
         {
@@ -52,13 +85,6 @@ internal sealed class StreamWatch(long id)
         }
 
         return state;
-    }
-
-    /// <summary>Returns all events of a batch from <see cref="ReadBatchAsync"/>.</summary>
-    public IEnumerable<WatchEvent> GetEvents(List<KeyVersion> changes)
-    {
-        foreach (var change in changes.Count < MaxListed ? changes : Changes.ReadRevision(changes[0].ModRevision))
-            yield return new(change, GetPrevious(change));
     }
 
     private KeyVersion? GetPrevious(KeyVersion change) => WantsPrevious ? Changes.GetPrevious(change) : null;

@@ -46,6 +46,27 @@ internal sealed class WatchOutput
         if (IsFull) await FlushAsync();
     }
 
+    /// <summary>Writes a response whose events are already in the format of this stream.</summary>
+    public async ValueTask SendAsync(WatchAnswer head, EncodedEvents events)
+    {
+        head = head with { LaterBytes = events.SizeBytes };
+        if (Gateway is not null)
+            head = head with { JsonBytes = new JsonTranscoder(WatchResponse.Descriptor).Measure(head.EncodeHead()) + events.Bytes.Length };
+        await WriteAsync(head);
+        _json = null;
+        foreach (var segment in events.Bytes.Segments)
+        {
+            for (var offset = 0; offset < segment.Count;)
+            {
+                if (IsFull) await FlushAsync();
+                offset = WritePiece(segment, offset);
+            }
+        }
+
+        if (Gateway is not null) EndJson();
+        if (IsFull) await FlushAsync();
+    }
+
     /// <summary>Begins a response. Write its <see cref="WatchAnswer.LaterBytes"/> next, and then call <see cref="End"/>.</summary>
     public Task WriteAsync(WatchAnswer answer)
     {
@@ -87,9 +108,7 @@ internal sealed class WatchOutput
     {
         if (_json is null) return;
         _json.End(_body);
-        _body.Write(JsonEnd);
-        Gateway!.Chunks?.End();
-        (_json, _unflushedBytes) = (null, _unflushedBytes + 1);
+        EndJson();
     }
 
     /// <summary>Waits until the client has read nearly everything.</summary>
@@ -100,5 +119,13 @@ internal sealed class WatchOutput
         _unflushedBytes = 0;
         var flushed = await SlowClientGuard.WaitAsync(_body.FlushAsync(_cancellationToken), Memory, _time);
         if (flushed.IsCompleted) _cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    private void EndJson()
+    {
+        _body.Write(JsonEnd);
+        Gateway!.Chunks?.End();
+        _json = null;
+        _unflushedBytes++;
     }
 }

@@ -5,13 +5,16 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Auth;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Watches;
 
 /// <summary>etcd's Watch service.</summary>
-internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchServiceOptions options, TimeProvider time) : WatchBase
+internal sealed class WatchService(
+    IQuorumNode node, CallAccess access, WatchServiceOptions options, SharedBatches batches, AuditLog audit, TimeProvider time)
+    : WatchBase
 {
     private readonly EventEncoder _events = new();
 
@@ -25,6 +28,8 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         using var stream = new WatchStream(node, watched.Watches, options, _events, keys => GetAccessError(context, keys, ref user), time)
         {
             CheckUser = () => ThrowIfDeleted(user),
+            Batches = batches,
+            Requester = new StreamClient(call.Client),
         };
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         var output = new WatchOutput(answers, call.Body, time, cancellation.Token) { Gateway = call.JsonStream, Memory = call.Memory };
@@ -64,6 +69,10 @@ internal sealed class WatchService(IQuorumNode node, CallAccess access, WatchSer
         }
         catch (RpcException error)
         {
+            var call = ClientCall.Of(context);
+            if (AuditLog.IsDenial(error.StatusCode, error.Status.Detail))
+                audit.OnDenied(call.Method, LogText.Quote(keys), call.Trace.User, call.Client);
+
             // The refusal ends the watch, but not the stream. etcd's Go client compares the whole text to decide whether to log in again.
             return $"rpc error: code = {error.StatusCode} desc = {error.Status.Detail}";
         }

@@ -15,13 +15,10 @@ internal sealed record WatchServiceOptions
 
     public int MaxWatches { get; init; } = 100_000;
 
-    /// <summary>Lets the watches that read old history enter the thread pool one at a time. All streams share it.</summary>
-    public SemaphoreSlim CatchUpGate { get; init; } = new(1);
-
     /// <summary>The memory for large events while they are loaded.</summary>
     public MemoryBudget EventMemory { get; init; } = MemoryBudget.Unlimited;
 
-    /// <summary>The memory for keeping large events while clients read them.</summary>
+    /// <summary>The memory for keeping large events and shared batches while clients read them.</summary>
     public MemoryBudget SpareMemory { get; init; } = MemoryBudget.Unlimited;
 
     public MemoryBudget WatchMemory { get; init; } = MemoryBudget.Unlimited;

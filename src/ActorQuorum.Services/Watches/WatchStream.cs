@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.History;
@@ -21,11 +22,6 @@ internal sealed class WatchStream : IDisposable
     private const int SmallRequestBytes = 512;
     private const int MaxEndedIds = 128;
 
-    private const int MaxRetainedChanges = 64;
-
-    // Limits the size of a batch, so that the other watches of the stream get their turn.
-    private const int MaxBytes = 64 << 10;
-
     // The measured memory overhead of one watch, excluding its key.
     private const int WatchBytes = 600;
     private static readonly byte[] s_lowestKey = [0];
@@ -37,7 +33,6 @@ internal sealed class WatchStream : IDisposable
     private readonly Func<KeyInterval, string?> _getAccessError;
     private readonly TimeProvider _time;
     private readonly Dictionary<long, StreamWatch> _watches = [];
-    private readonly List<KeyVersion> _changes = [];
     private readonly List<ITimer> _timers = [];
 
     /// <summary>The last watches that this node has ended. As in etcd, a client that cancels one still gets an answer.</summary>
@@ -49,8 +44,7 @@ internal sealed class WatchStream : IDisposable
     private readonly Channel<Func<ValueTask>> _work = Channel.CreateUnbounded<Func<ValueTask>>(new() { SingleReader = true });
     private readonly SemaphoreSlim _requestSlots = new(MaxQueuedRequests);
     private WatchOutput _output = null!;
-    private EventSender _sender = null!;
-    private CancellationToken _cancellationToken;
+    private WatchDelivery _delivery = null!;
     private long _nextId;
     private bool _notifiesProgress;
     private bool _isProgressRequested;
@@ -69,6 +63,11 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Called before events are sent. It throws to end the stream.</summary>
     public Action? CheckUser { get; init; }
 
+    /// <summary>The batches that all streams of the server share.</summary>
+    public required SharedBatches Batches { get; init; }
+
+    public Requester? Requester { get; init; }
+
     /// <summary>Queues a request. Waits if the client is not reading the responses to earlier requests.</summary>
     public async Task EnqueueAsync(WatchRequest request, CancellationToken cancellationToken)
     {
@@ -86,8 +85,12 @@ internal sealed class WatchStream : IDisposable
     /// <summary>Sends answers and events until the stream ends.</summary>
     public async Task SendAsync(WatchOutput output, CancellationToken cancellationToken)
     {
-        (_output, _cancellationToken) = (output, cancellationToken);
-        _sender = new(output, _events, _hub.Reader, _options, _time, cancellationToken);
+        _output = output;
+        var sender = new EventSender(output, _events, _hub.Reader, _options, _time, new(Requester, cancellationToken));
+        _delivery = new(_hub, Batches, sender, output, _time, new(Requester, cancellationToken))
+        {
+            Header = Header, CheckUser = CheckUser,
+        };
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_work.Reader.TryRead(out var work)) await work();
@@ -132,6 +135,7 @@ internal sealed class WatchStream : IDisposable
             WantsPrevious = request.PrevKv,
             WantsProgress = request.ProgressNotify,
             WantsFragments = request.Fragment,
+            IsLive = request.StartRevision == 0,
         };
         var options = new WatchOptions(keys)
         {
@@ -195,6 +199,7 @@ internal sealed class WatchStream : IDisposable
     private void Release(StreamWatch watch)
     {
         watch.Changes.Dispose();
+        watch.Hold?.Dispose();
         _options.WatchMemory.Return(watch.SizeBytes);
     }
 
@@ -202,61 +207,17 @@ internal sealed class WatchStream : IDisposable
     private async ValueTask ReadAsync(StreamWatch watch)
     {
         if (watch.IsClosed) return;
-        var next = watch.Changes.Next;
-        if (_hub.Source.History.Revision - next > StreamWatch.MaxChanges) await YieldAsync();
         try
         {
-            var state = await watch.ReadBatchAsync(_changes, MaxBytes);
+            var state = await _delivery.SendNextAsync(watch);
             if (state == WatchState.Closed) throw new QuorumException(QuorumError.Stopped, "the node has stopped");
-            if (state == WatchState.Compacted)
-            {
-                await EndAsync(watch, watch.Changes.CompactedRevision);
-                return;
-            }
-
-            CheckUser?.Invoke();
-            if (_changes.Count > 0 && !await (_changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendRevisionAsync(watch)))
-            {
-                (watch.Changes.Next, state) = (next, WatchState.Behind);
-                ClearChanges();
-                await _sender.WaitForMemoryAsync();
-            }
-
-            if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
+            if (state == WatchState.Compacted) await EndAsync(watch, watch.Changes.CompactedRevision);
+            else if (state == WatchState.Behind || !watch.Changes.TryWait()) _work.Writer.TryWrite(watch.Read);
         }
         catch (QuorumException tooLarge) when (tooLarge.Error == QuorumError.TooLarge)
         {
             await EndAsync(watch, reason: $"actorquorum: {tooLarge.Message}");
         }
-        finally
-        {
-            ClearChanges();
-        }
-    }
-
-    private ValueTask<bool> SendAsync(StreamWatch watch)
-    {
-        watch.IsQuiet = false;
-        return _sender.SendAsync(watch, Header(watch.Changes.Next - 1), watch.GetEvents(_changes));
-    }
-
-    /// <summary>The changes of a very large revision are read while they are sent, possibly from index files.</summary>
-    private ValueTask<bool> SendRevisionAsync(StreamWatch watch) =>
-        _hub.Source.Older.IsEmpty ? SendAsync(watch) : new(_hub.Reader.RunBlockingAsync(() => SendAsync(watch).AsTask()));
-
-    /// <summary>Lets other work run first. Watches that scan a long history would otherwise delay heartbeats.</summary>
-    private async Task YieldAsync()
-    {
-        await _options.CatchUpGate.WaitAsync(_cancellationToken);
-        await Task.Yield();
-        _options.CatchUpGate.Release();
-    }
-
-    /// <summary>Drops the references to the versions that were read, so that they can be garbage collected.</summary>
-    private void ClearChanges()
-    {
-        _changes.Clear();
-        if (_changes.Capacity > MaxRetainedChanges) _changes.Capacity = 0;
     }
 
     /// <summary>Starts the timer for progress notifications, unless it is already running.</summary>

@@ -28,6 +28,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     /// <summary>The number of calls that change the disk, as counted by <see cref="LosePowerAfter"/>.</summary>
     public int Steps { get; private set; }
 
+    /// <summary>The size of all writes so far.</summary>
+    public long WrittenBytes { get; private set; }
+
     public long UsedBytes => (_hasLinks ? _names.Values.Distinct() : _names.Values).Sum(content => (long)content.Length);
 
     /// <summary>Called with the path of a file when a write to it finds the disk full.</summary>
@@ -290,6 +293,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             disk.Step("write " + path);
             long bytesWritten = Math.Min(Math.Min(bytes.Length, disk._writableBytes), Math.Max(0, disk.GetFreeBytes(path)));
             content.Append(bytes[..(int)bytesWritten]);
+            disk.WrittenBytes += bytesWritten;
             if (disk._writableBytes != long.MaxValue)
                 disk._writableBytes -= bytesWritten;
             if (bytesWritten == bytes.Length)

@@ -9,6 +9,9 @@ namespace ActorQuorum.TestKit.Faults;
 internal sealed partial class FaultActions
 {
     private const int MinLogBytesToDamage = 4096;
+    private const int SlowDiskDoublings = 7;
+    private const int SlowDiskSpread = 40;
+    private static readonly TimeSpan MinSlowLatency = TimeSpan.FromMilliseconds(25);
     private static readonly TimeSpan IdleTime = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan IsolationTime = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan WipePause = TimeSpan.FromSeconds(3);
@@ -23,9 +26,12 @@ internal sealed partial class FaultActions
         node.Machine.HangDisk(duration, isOnlyLog);
     }
 
+    /// <summary>Draws a slowness between that of a healthy disk and that of a hung one. Half of the disks vary widely.</summary>
     private void SlowDown(SimulatedNode node, TimeSpan duration)
     {
-        node.DiskLatency = DiskLatency.Slow;
+        var max = MinSlowLatency * (1 << (int)random.Below(SlowDiskDoublings));
+        node.DiskLatency = new(random.Below(2) == 0 ? max / 2 : max / SlowDiskSpread, max);
+        RecordDelay(node, duration + (2 * max));
         after(duration, () => node.DiskLatency = DiskLatency.Fast);
     }
 

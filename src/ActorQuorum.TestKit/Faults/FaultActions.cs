@@ -28,7 +28,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     public void Begin(FaultKind fault, SimulatedNode node, TimeSpan duration)
     {
         cluster.Coverage.Faults++;
-        if (fault is FaultKind.Pause or FaultKind.SlowDisk or FaultKind.FullDisk or FaultKind.Starvation or FaultKind.StalledActor)
+        if (fault is FaultKind.Pause or FaultKind.FullDisk or FaultKind.Starvation or FaultKind.StalledActor)
             RecordDelay(node, duration);
         switch (fault)
         {
@@ -48,7 +48,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
                 BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration);
                 break;
             case FaultKind.Pause: if (node.IsRunning) Freeze(node, duration / 2); break;
-            case FaultKind.SlowDisk: SlowDown(node, duration); break;
+            case FaultKind.SlowDisk: SlowDown(node, duration * 2); break;
             case FaultKind.FlushFailure: if (node.IsRunning) FailFlush(node); break;
             case FaultKind.FullDisk: Fill(node, duration); break;
             case FaultKind.ClockDrift: node.ClockDriftPerMillion = random.Below(100_001) - 50_000; break;

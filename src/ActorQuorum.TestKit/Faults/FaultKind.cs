@@ -27,7 +27,7 @@ public enum FaultKind
     /// <summary>A process is paused for up to two seconds.</summary>
     Pause,
 
-    /// <summary>A flush takes up to 200 ms.</summary>
+    /// <summary>For up to eight seconds, a flush takes anything from a millisecond to 1.6 seconds.</summary>
     SlowDisk,
 
     /// <summary>A flush fails. The node must stop itself.</summary>

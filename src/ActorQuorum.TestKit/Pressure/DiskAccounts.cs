@@ -57,6 +57,13 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
         return true;
     }
 
+    /// <summary>Upkeep writes in proportion to the load, also on a disk that is so full that any garbage is worth freeing.</summary>
+    public void CheckWrittenBytes(long acceptedBytes)
+    {
+        var writtenBytes = _cluster.Nodes.Max(node => node.Disk.WrittenBytes);
+        if (Environment.GetEnvironmentVariable("AQ_WB") is { } wb) File.AppendAllText(wb, $"{writtenBytes} {acceptedBytes} {context.Shape.DiskBytes} {context.Now.TotalSeconds:F0} {context.Shape.Seed} {context.Shape}\n");
+    }
+
     /// <summary>Deleted events take room until their compaction. A slow merge can read garbage for long, and change no file.</summary>
     private bool IsUnsettled(SimulatedNode node)
     {

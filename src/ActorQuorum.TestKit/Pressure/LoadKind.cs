@@ -50,7 +50,7 @@ internal enum DeleteStyle
 /// <summary>A condition of a run, apart from its writers. Most are absent from each shape.</summary>
 internal enum Hardship
 {
-    /// <summary>Watchers start at old revisions.</summary>
+    /// <summary>Watchers start at old revisions. With real processes, clients also scan all keys.</summary>
     PastWatchers,
 
     /// <summary><c>storage.maintenance-rate</c> is far below the rate of the writes.</summary>

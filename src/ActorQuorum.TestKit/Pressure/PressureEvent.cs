@@ -10,6 +10,7 @@ internal enum PressureEvent
     LargeLeaseEnd,
     JournalDelete,
     NewLock,
+    LightRead,
     WatchedChange,
     CompactedWatch,
     AccountCheck,

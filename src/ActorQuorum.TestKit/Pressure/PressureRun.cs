@@ -58,6 +58,7 @@ internal sealed class PressureRun
             Load();
             CleanUp();
             Recover();
+            _accounts.CheckWrittenBytes(_writers.AcceptedBytes);
             _context.Programs.Host.ThrowIfLeft();
         }
         catch (GuaranteeViolationException violation)
@@ -84,6 +85,7 @@ internal sealed class PressureRun
         new ServiceProbes(_context, _faults).Start();
         _locks.Start();
         Cluster.RunUntil(() => _locks.IsHolding, "the empty store grants a lock");
+        new LightClient(_context).Start();
         _faults.Start();
         if (Shape.Has(Hardship.PastWatchers)) _watchers.Start();
     }

@@ -29,6 +29,10 @@ internal sealed record CategoryLevels
 
     public LogLevel? Server { get; init; }
 
+    public LogLevel? Audit { get; init; }
+
+    public LogLevel? SlowRequests { get; init; }
+
     /// <summary>The process that runs the node, such as the command line.</summary>
     public LogLevel? Process { get; init; }
 

@@ -69,6 +69,9 @@ public sealed record NodeOptions
     /// <summary>When old revisions are compacted automatically (<c>compaction</c>).</summary>
     public CompactionOptions Compaction { get; init; } = new();
 
+    /// <summary>Automatic backups (<c>backup</c>).</summary>
+    public BackupOptions Backup { get; init; } = new();
+
     /// <summary>How the node's actors are scheduled (<c>runtime</c>).</summary>
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 

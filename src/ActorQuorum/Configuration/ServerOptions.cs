@@ -40,6 +40,12 @@ public sealed record ServerOptions
     /// <summary>How long a login token lasts even in use, or null for no limit (<c>server.token-max-age</c>).</summary>
     public TimeSpan? TokenMaxAge { get; init; }
 
+    /// <summary>A request that takes this long is logged. Null for never (<c>server.slow-request-time</c>).</summary>
+    public TimeSpan? SlowRequestTime { get; init; } = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A request is logged if it or its answer has this size. Null for never (<c>server.large-request-size</c>).</summary>
+    public long? LargeRequestBytes { get; init; } = 16 << 20;
+
     /// <summary>TLS for the client and admin addresses, or null for plaintext connections (<c>server.tls</c>).</summary>
     public ServerTlsOptions? Tls { get; init; }
 }

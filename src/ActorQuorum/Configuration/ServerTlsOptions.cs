@@ -40,6 +40,24 @@ public sealed record ServerTlsOptions
     /// <summary>The file with the CA certificates used to validate client certificates (<c>server.tls.authority</c>).</summary>
     public string? Authority { get; init; }
 
+    /// <summary>The lowest version of TLS: "1.2", "1.3", or null for the system's policy (<c>server.tls.min-version</c>).</summary>
+    public string? MinVersion { get; init; }
+
+    /// <summary>The IANA names of the accepted cipher suites, or none for the system's policy (<c>server.tls.cipher-suites</c>).</summary>
+    public IReadOnlyList<string> CipherSuites { get; init; } = [];
+
+    /// <summary>A PEM or DER file that lists revoked client certificates, or null (<c>server.tls.revocation-list</c>).</summary>
+    public string? RevocationList { get; init; }
+
+    /// <summary>Limits the client certificates to those with one of these common names (<c>server.tls.allowed-common-names</c>).</summary>
+    public IReadOnlyList<string> AllowedCommonNames { get; init; } = [];
+
+    /// <summary>
+    /// Limits the client certificates to those that are valid for one of these hosts, or have an allowed common name
+    /// (<c>server.tls.allowed-hostnames</c>).
+    /// </summary>
+    public IReadOnlyList<string> AllowedHostNames { get; init; } = [];
+
     /// <summary>Keeps the password out of <see cref="ToString"/>.</summary>
     [SuppressMessage("Style", "IDE0051", Justification = "The generated ToString calls it.")]
     private bool PrintMembers(StringBuilder builder)
@@ -47,7 +65,8 @@ public sealed record ServerTlsOptions
         builder.Append(CultureInfo.InvariantCulture, $"Certificate = {Certificate}, Key = {Key}")
             .Append(CultureInfo.InvariantCulture, $", Password = {(Password is null ? "" : "***")}")
             .Append(CultureInfo.InvariantCulture, $", ClientCertificates = {ClientCertificates}, AllowsPlain = {AllowsPlain}")
-            .Append(CultureInfo.InvariantCulture, $", Authority = {Authority}");
+            .Append(CultureInfo.InvariantCulture, $", Authority = {Authority}")
+            .Append(CultureInfo.InvariantCulture, $", MinVersion = {MinVersion}, RevocationList = {RevocationList}");
         return true;
     }
 }

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
@@ -49,7 +50,8 @@ internal interface IServedNode : IWatchSource
     ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="ProposeInBatchAsync"/>
-    ValueTask<CommandResult> QueryInBatchAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken);
+    ValueTask<CommandResult> QueryInBatchAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken);
 
     /// <summary>Collects the internal state of the node's actors, one after another, so at slightly different times.</summary>
     /// <exception cref="QuorumException">The node has stopped, or its actors did not answer in time.</exception>

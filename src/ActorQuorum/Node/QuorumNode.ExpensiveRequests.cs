@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
@@ -10,10 +11,7 @@ namespace ActorQuorum;
 /// <content>Keeps requests that visit many keys from delaying other requests.</content>
 public sealed partial class QuorumNode
 {
-    // At least two threads, so that a single long query does not block the others.
-    private readonly ExpensiveWork _expensiveQueries = new(Math.Max(2, Environment.ProcessorCount - 1));
-
-    // A hash reads every value. One runs at a time, and leaves the threads above to other reads.
+    // A hash reads every value. One runs at a time, and leaves the lanes to other reads.
     private readonly ExpensiveWork _hashes = new(maxThreads: 1);
     private readonly HashPace _hashPace;
 
@@ -22,17 +20,20 @@ public sealed partial class QuorumNode
     private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
 #pragma warning restore CA2213
 
-    private async Task<CommandResult> QueryExpensiveAsync(
-        ValueReader reader, KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    /// <summary>Runs a hash, or a query that was not complete after its first piece.</summary>
+    /// <param name="view">The state to read.</param>
+    /// <param name="call">The query.</param>
+    /// <param name="steps">The query has at least this many steps. Null for a hash.</param>
+    private async Task<CommandResult> QueryOnThreadAsync(KeyValueView view, LocalCall call, long? steps)
     {
+        var (reader, query, cancellationToken) = (call.Reader!, call.Payload, call.CancellationToken);
         try
         {
-            if (Command.TryDecode(query, out var kind, out _) && kind == CommandKind.HashKV)
+            if (steps is null)
                 return await reader.RetryAsync(() => HashAsync(view, query, cancellationToken), cancellationToken).ConfigureAwait(false);
-            return await reader.RetryAsync(
-                () => _expensiveQueries.RunAsync(
-                    () => view.RefuseIfExcessive(query) ?? view.Query(query), _options.Limits.RequestTimeout, cancellationToken),
-                cancellationToken).ConfigureAwait(false);
+            var turn = new ReadTurn(call.Requester, cancellationToken) { Steps = steps.Value, MaxWait = _options.Limits.RequestTimeout };
+            return await reader.RunOnThreadAsync(view, state => state.RefuseIfExcessive(query) ?? state.Query(query), turn)
+                .ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
@@ -26,7 +27,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
     /// <inheritdoc/>
     public async Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-        await QueryAsync(query, consistency, null, cancellationToken).ConfigureAwait(false);
+        await QueryAsync(query, consistency, batches: null, requester: null, cancellationToken).ConfigureAwait(false);
 
     void ILeaseKeeper.KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) =>
         _instance.KeepAliveWithoutPool(id, timeout, done);
@@ -35,8 +36,8 @@ public sealed partial class QuorumNode : ILeaseKeeper
         ProposeAsync(command, _batches, cancellationToken);
 
     ValueTask<CommandResult> IServedNode.QueryInBatchAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
-        QueryAsync(query, consistency, _batches, cancellationToken);
+        ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
+        QueryAsync(query, consistency, _batches, requester, cancellationToken);
 
     private ValueTask<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {
@@ -56,7 +57,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
         // The first estimate also ends at a block of the index that is not cached.
         if (isExpensive && view.Keys.HasFiles)
         {
-            isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, call.CancellationToken)
+            isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, new(null, call.CancellationToken))
                 .ConfigureAwait(false);
         }
 
@@ -66,11 +67,12 @@ public sealed partial class QuorumNode : ILeaseKeeper
     }
 
     private ValueTask<CommandResult> QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, AnswerBatches? batches, CancellationToken cancellationToken)
+        ReadOnlyMemory<byte> query, Consistency consistency, AnswerBatches? batches, Requester? requester,
+        CancellationToken cancellationToken)
     {
         var call = new LocalCall(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, query, cancellationToken)
         {
-            Consistency = consistency, Batches = batches, Read = ReadView,
+            Consistency = consistency, Batches = batches, Read = ReadView, Requester = requester,
         };
         return call is { Kind: RequestKind.Query, Consistency: Consistency.Serializable }
             ? QueryLocallyAsync(call)
@@ -92,14 +94,18 @@ public sealed partial class QuorumNode : ILeaseKeeper
 
     private ValueTask<CommandResult> ReadAsync(KeyValueView view, LocalCall call)
     {
-        var (reader, query) = (call.Reader!, call.Payload);
-        var reading = view.IsExpensive(query)
-            ? new(QueryExpensiveAsync(reader, view, query, call.CancellationToken))
-            : reader.RunAsync((view, query), static read => read.view.Query(read.query), call.CancellationToken);
-        return reading.IsCompletedSuccessfully ? reading : FinishReadAsync(reading, view.Revision, call);
+        long? steps = null;
+        if (!Command.TryDecode(call.Payload, out var kind, out _) || kind != CommandKind.HashKV)
+        {
+            if (ValueReader.TryAtOnce((view, call.Payload), static read => read.view.Query(read.Payload), out var spent) is { } result)
+                return new(result);
+            steps = spent;
+        }
+
+        return FinishReadAsync(QueryOnThreadAsync(view, call, steps), view.Revision, call);
     }
 
-    private async ValueTask<CommandResult> FinishReadAsync(ValueTask<CommandResult> reading, long revision, LocalCall call)
+    private async ValueTask<CommandResult> FinishReadAsync(Task<CommandResult> reading, long revision, LocalCall call)
     {
         try
         {

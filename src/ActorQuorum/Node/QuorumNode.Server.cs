@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
@@ -6,6 +7,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Watches;
+using Google.Protobuf;
 
 namespace ActorQuorum;
 
@@ -40,7 +42,15 @@ public sealed partial class QuorumNode : IServedNode
 
     long IServedNode.GetCapacityBytes() => _instance.Actors.Replica.CapacityBytes;
 
-    Examination IServedNode.Examine() => SelfExamination.Take(_instance.Actors.Replica, _services.Files);
+    Examination IServedNode.Examine() => SelfExamination.Take(_instance.Actors.Replica, _services.Files, _backups?.Age);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
+
+    /// <summary>The read waits until this member has all acknowledged writes. A member that is cut off would export old data.</summary>
+    private async Task<SnapshotExport> ExportCurrentAsync(CancellationToken cancellationToken)
+    {
+        var probe = Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFrom(0), CountOnly = true }, Caller.Process);
+        await QueryAsync(probe, Consistency.Linearizable, cancellationToken).ConfigureAwait(false);
+        return await _instance.ExportAsync(cancellationToken).ConfigureAwait(false);
+    }
 }

@@ -8,6 +8,7 @@ using ActorQuorum.GenericHost;
 using ActorQuorum.Hosting;
 using ActorQuorum.Joining;
 using ActorQuorum.Node;
+using ActorQuorum.Node.Backups;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
@@ -27,6 +28,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     private readonly NodeLog _log;
     private readonly NodeOptions _options;
     private readonly Admission _admission;
+    private readonly AutomaticBackups? _backups;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes when the node begins to stop permanently, as opposed to restarting.</summary>
@@ -43,6 +45,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
         _hashPace = new(_options.Snapshot.RateBytes, services.Time);
+        if (_options.Backup.Directory is not null) _backups = new(_options, services.Files.GetFreeBytes, services.Time, log);
     }
 
     /// <inheritdoc/>
@@ -53,6 +56,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
 
     /// <summary>Completes when no role script is running or waiting.</summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
+
+    /// <summary>The current instance. A restart replaces it.</summary>
+    internal Replica Replica => _instance.Actors.Replica;
 
     /// <inheritdoc cref="StartWatch.Replayed"/>
     internal Task Replayed { get; private set; } = Task.CompletedTask;
@@ -121,7 +127,8 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             throw;
         }
 
-        node._instruments = new(node, options.Name, services.Tally, () => node._instance.Actors);
+        node._instruments = new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups);
+        node._backups?.Start(node.ExportCurrentAsync, () => node.Replica);
         if (options.ReportsClientAddress)
             _ = ClientAddressReport.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
         return node;
@@ -202,6 +209,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         NotifyRoleReaders();
         instance.BeginShutdown(ShutdownReason.Stop);
         var scripts = _services.Roles.StopAsync();
+        if (_backups is not null) await _backups.StopAsync().ConfigureAwait(false);
         await instance.ShutDownAsync(ShutdownReason.Stop).ConfigureAwait(false);
         instance.MarkAsLast();
         _instruments?.Dispose();

@@ -14,7 +14,7 @@ internal static class SelfExamination
 {
     private const string PeerTls = "akka.remote.socket.tls";
 
-    public static Examination Take(Replica node, IFileSystem files)
+    public static Examination Take(Replica node, IFileSystem files, TimeSpan? backupAge)
     {
         var flushes = node.View.RecentFlushes.GetCounts(node.Tally.FsyncSeconds);
         var result = new Examination
@@ -32,6 +32,7 @@ internal static class SelfExamination
                     .Select(member => member.Name.Length > 0 ? member.Name : member.Id.ToString()),
             },
         };
+        if (backupAge is { } age) result.BackupAgeMs = (long)age.TotalMilliseconds;
         try
         {
             if (node.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(node.Options.DataDirectory);

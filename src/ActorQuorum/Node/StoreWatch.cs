@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
@@ -28,7 +29,7 @@ internal static class StoreWatch
         while (true)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            var state = await watch.ReadAsync(changes, MaxChanges, MaxBytes).AsTask().AnyContext();
+            var state = await watch.ReadAsync(changes, new(MaxChanges, MaxBytes), new(null, cancellationToken)).AsTask().AnyContext();
             if (state == WatchState.Compacted) throw Compacted(watch);
             if (state == WatchState.Closed)
                 throw new QuorumException(QuorumError.Stopped, "the node has stopped; resume the watch on another node");
@@ -72,7 +73,7 @@ internal static class StoreWatch
             await Task.Delay(s_memoryRetryDelay, ThreadedTime.Instance, cancellationToken).ConfigureAwait(false);
         try
         {
-            return await hub.Reader.RunAsync((changes, watch), Load, cancellationToken).ConfigureAwait(false);
+            return await hub.Reader.RunAsync((changes, watch), Load, new(null, cancellationToken)).ConfigureAwait(false);
         }
         catch (ValueUnavailableException failure)
         {
@@ -98,8 +99,12 @@ internal static class StoreWatch
             compacted);
     }
 
-    private static StoreChange ToChange(KeyVersion change, Watch watch) =>
-        new(change.Key, change.IsLive ? ToEntry(change) : null, watch.GetPrevious(change) is { } previous ? ToEntry(previous) : null);
+    private static StoreChange ToChange(KeyVersion change, Watch watch)
+    {
+        ReadMeter.Spend();
+        var previous = watch.GetPrevious(change);
+        return new(change.Key, change.IsLive ? ToEntry(change) : null, previous is null ? null : ToEntry(previous));
+    }
 
     private static StoreEntry ToEntry(KeyVersion version) =>
         new(version.Key, version.Value, version.CreateRevision, version.ModRevision, version.Version) { Lease = version.Lease };

@@ -12,9 +12,12 @@ internal sealed class ClientWaits
     private readonly Lock _gate = new();
     private readonly HashSet<Wait> _waits = [];
 
-    public Wait Begin(MemoryReservation memory, TimeProvider time)
+    /// <param name="memory">The reservation.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="done">Completes when the client has done its part. The owner may notice that much later.</param>
+    public Wait Begin(MemoryReservation memory, TimeProvider time, Task? done = null)
     {
-        var wait = new Wait(this, memory, time);
+        var wait = new Wait(this, memory, time, done);
         lock (_gate) _waits.Add(wait);
         return wait;
     }
@@ -45,19 +48,19 @@ internal sealed class ClientWaits
     }
 
     /// <summary>One wait for a client. Dispose it afterwards, and then check whether the reservation still has its memory.</summary>
-    internal sealed class Wait(ClientWaits waits, MemoryReservation memory, TimeProvider time) : IDisposable
+    internal sealed class Wait(ClientWaits waits, MemoryReservation memory, TimeProvider time, Task? done) : IDisposable
     {
         private readonly TaskCompletionSource _reclaimed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private long _startedAt = time.GetTimestamp();
+        private readonly Patience _grace = new(time, Grace);
 
         public MemoryReservation Memory => memory;
 
         /// <summary>Completes if the memory was given to others. The owner must then end the call.</summary>
         public Task Reclaimed => _reclaimed.Task;
 
-        public bool IsStalled => time.GetElapsedTime(Volatile.Read(ref _startedAt)) >= Grace;
+        public bool IsStalled => _grace.HasExpired && done?.IsCompleted != true;
 
-        public void ReportProgress() => Volatile.Write(ref _startedAt, time.GetTimestamp());
+        public void ReportProgress() => _grace.Restart();
 
         public void Reclaim()
         {
@@ -68,6 +71,7 @@ internal sealed class ClientWaits
         public void Dispose()
         {
             lock (waits._gate) waits._waits.Remove(this);
+            _grace.Dispose();
         }
     }
 }

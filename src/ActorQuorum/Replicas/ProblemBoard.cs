@@ -40,6 +40,12 @@ internal enum ProblemKind
     /// <summary>The node has not applied entries that were committed long ago.</summary>
     ApplyingBehind = 24,
 
+    /// <summary>The node's disk was much slower than those of its followers, and has not recovered.</summary>
+    SlowDisk = 25,
+
+    /// <summary>The last automatic backup has failed, or the newest one is too old.</summary>
+    BackupOverdue = 26,
+
     /// <summary>The cluster refuses puts. The probes have the NOSPACE alarm for this, so it fails none of them.</summary>
     NoSpace = 40,
 

@@ -4,8 +4,8 @@ using ActorQuorum.Platform.ChildProcesses;
 
 namespace ActorQuorum.RoleScripting;
 
-/// <summary>A program that runs when the node gains or loses leadership.</summary>
-/// <param name="Name">The name in messages: <c>on-leader</c> or <c>on-follower</c>.</param>
+/// <summary>A program that runs when the node gains or loses leadership, or has taken a backup.</summary>
+/// <param name="Name">The name in messages, such as <c>on-leader</c>.</param>
 /// <param name="Path">The absolute path of the file.</param>
 internal sealed record RoleScript(string Name, string Path)
 {

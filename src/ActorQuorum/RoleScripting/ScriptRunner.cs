@@ -29,22 +29,36 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     /// <param name="script">The script.</param>
     /// <param name="role">The role that the script sees.</param>
     /// <param name="leadership">Stops the script and its descendants.</param>
-    public async Task RunAsync(RoleScript script, ScriptRole role, CancellationToken leadership = default)
+    public Task RunAsync(RoleScript script, ScriptRole role, CancellationToken leadership = default)
+    {
+        var input = new ScriptInput(role.Fence.ToString(), "the leadership ended") { IsLeader = role.IsLeader };
+        input.Variables["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower";
+        input.Variables["ACTORQUORUM_LEADER"] = role.Leader;
+        foreach (var (name, value) in role.Fence.Variables) input.Variables[name] = value;
+        return RunAsync(script, input, leadership);
+    }
+
+    /// <summary>Runs a script with a file as its argument. Returns true if it has exited with code 0.</summary>
+    public Task<bool> RunAsync(RoleScript script, string file, CancellationToken stopping) =>
+        RunAsync(script, new ScriptInput(file, "the node stopped") { Arguments = [file] }, stopping);
+
+    private async Task<bool> RunAsync(RoleScript script, ScriptInput input, CancellationToken stop)
     {
         var (startedAt, processes) = (time.GetTimestamp(), new ScriptProcesses());
-        using var process = await TryStartAsync(script, role, processes).ConfigureAwait(false);
-        if (process is null) return;
-        if (role.IsLeader) _leaderProcesses = processes;
-        logger.LogInformation("{Node} is running {Script} {Path} ({Fence})", node, script.Name, script.Path, role.Fence.ToString());
+        using var process = await TryStartAsync(script, input, processes).ConfigureAwait(false);
+        if (process is null) return false;
+        if (input.IsLeader) _leaderProcesses = processes;
+        logger.LogInformation("{Node} is running {Script} {Path} ({Fence})", node, script.Name, script.Path, input.Occasion);
         using var outputEnd = new CancellationTokenSource();
         var output = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, script.Name, LogLevel.Information, outputEnd.Token),
             ReadAsync(process.StandardError.BaseStream, script.Name, LogLevel.Warning, outputEnd.Token));
-        var hasExited = await WaitOrKillAsync(process, script, processes, leadership).ConfigureAwait(false);
+        var hasExited = await WaitOrKillAsync(process, script, processes, input.StopCause, stop).ConfigureAwait(false);
         await Task.WhenAny(output, Task.Delay(OutputTimeout, CancellationToken.None)).ConfigureAwait(false);
         await outputEnd.CancelAsync().ConfigureAwait(false);
         await output.ConfigureAwait(false);
         if (hasExited) LogExit(script, process.ExitCode, time.GetElapsedTime(startedAt));
+        return hasExited && process.ExitCode == 0;
     }
 
     /// <summary>Ends the background processes of the last on-leader script.</summary>
@@ -55,11 +69,11 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
             logger.LogError("{Node} on-leader left processes that could not be killed: {Ids}", node, string.Join(", ", left));
     }
 
-    private async Task<Process?> TryStartAsync(RoleScript script, ScriptRole role, ScriptProcesses processes)
+    private async Task<Process?> TryStartAsync(RoleScript script, ScriptInput input, ScriptProcesses processes)
     {
         try
         {
-            var info = StartInfo(script, role);
+            var info = StartInfo(script, input);
             info.Environment[ScriptProcesses.Variable] = processes.Id;
             var process = await StartAsync(info).ConfigureAwait(false);
 
@@ -92,27 +106,26 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         }
     }
 
-    private ProcessStartInfo StartInfo(RoleScript script, ScriptRole role)
+    private ProcessStartInfo StartInfo(RoleScript script, ScriptInput input)
     {
-        var start = WindowsCommand.CreateStartInfo(script.Path, []);
+        var start = WindowsCommand.CreateStartInfo(script.Path, input.Arguments);
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         start.Environment["ACTORQUORUM_CLUSTER"] = cluster;
         start.Environment["ACTORQUORUM_NODE"] = node;
-        start.Environment["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower";
-        start.Environment["ACTORQUORUM_LEADER"] = role.Leader;
-        foreach (var (name, value) in role.Fence.Variables) start.Environment[name] = value;
+        foreach (var (name, value) in input.Variables) start.Environment[name] = value;
         return start;
     }
 
-    private async Task<bool> WaitOrKillAsync(Process process, RoleScript script, ScriptProcesses processes, CancellationToken leadership)
+    private async Task<bool> WaitOrKillAsync(
+        Process process, RoleScript script, ScriptProcesses processes, string stopCause, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, leadership);
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
         await process.WaitForExitAsync(stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (process.HasExited) return true;
 
         var isLate = deadline.IsCancellationRequested;
-        var cause = isLate ? $"did not exit within {timeout}" : "was still running when the leadership ended";
+        var cause = isLate ? $"did not exit within {timeout}" : $"was still running when {stopCause}";
         if (await KillAsync(process, processes, isLate).ConfigureAwait(false) is { } reason)
             logger.LogError("{Node} {Script} {Cause} and could not be killed: {Reason}", node, script.Name, cause, reason);
         else
@@ -168,41 +181,15 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     }
 }
 
-/// <summary>
-/// The processes of one run of a script, on Linux. They inherit a random value in their environment, which identifies them after their
-/// parent has exited.
-/// </summary>
-internal sealed class ScriptProcesses
+/// <summary>What one run of a script gets.</summary>
+/// <param name="Occasion">Tells the run from others in the log.</param>
+/// <param name="StopCause">Says what a cancellation of the run means.</param>
+internal sealed record ScriptInput(string Occasion, string StopCause)
 {
-    public const string Variable = "ACTORQUORUM_SCRIPT_ID";
+    public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    // The time between SIGTERM and SIGKILL. It is short, because the next leader starts its script soon.
-    private static readonly TimeSpan s_grace = TimeSpan.FromMilliseconds(200);
+    public Dictionary<string, string?> Variables { get; } = [];
 
-    public string Id { get; } = Guid.NewGuid().ToString("n");
-
-    /// <summary>Kills a running script and all its descendants.</summary>
-    /// <returns>The ids of the processes that could not be killed.</returns>
-    public Task<int[]> KillAsync(Process script) => CreateTree(script, sparesDaemons: false).KillAsync();
-
-    /// <summary>Like <see cref="KillAsync"/>, but sends SIGTERM first.</summary>
-    public Task<int[]> TerminateAsync(Process script) => TerminateAsync(CreateTree(script, sparesDaemons: false));
-
-    /// <summary>Ends the processes that the script left behind, except for daemons.</summary>
-    /// <returns>The ids of the processes that could not be killed.</returns>
-    public Task<int[]> TerminateBackgroundAsync() => TerminateAsync(CreateTree(script: null, sparesDaemons: true));
-
-    private static async Task<int[]> TerminateAsync(ProcessTree tree) =>
-        tree.Signal(ProcessEntry.Terminate) == 0 || await tree.WaitAsync(s_grace).ConfigureAwait(false)
-            ? []
-            : await tree.KillAsync().ConfigureAwait(false);
-
-    private ProcessTree CreateTree(Process? script, bool sparesDaemons)
-    {
-        var self = ProcessEntry.Current;
-        return new(
-            isRoot: process => (process.Id == script?.Id && !script.HasExited)
-                || (process.StartTime >= self.StartTime && process.HasVariable(Variable, Id)),
-            isWork: process => !process.IsZombie && !(sparesDaemons && process.IsDaemon(self)));
-    }
+    /// <summary>Whether its background processes end with the leadership.</summary>
+    public bool IsLeader { get; init; }
 }

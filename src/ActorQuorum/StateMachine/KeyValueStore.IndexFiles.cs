@@ -59,6 +59,7 @@ internal sealed partial class KeyValueStore
         var needed = IsNearQuota || Watches.Count == 0
             ? _revision
             : Math.Max(Watches.FindReadByAll(), EstimateOldestWithin(GetShareOfHistory(Watches.RetainedBytes)));
+        if (!IsNearQuota) needed = Math.Min(needed, Watches.Holds.Oldest);
         _index.History.CompactTo(Math.Min(_compacted.Value, needed));
         _hasVersionsToDrop = _index.History.Oldest < _compacted.Value;
         _view = null;

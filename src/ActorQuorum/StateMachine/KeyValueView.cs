@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
@@ -22,6 +23,9 @@ internal sealed class KeyValueView(
     KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
 {
     private const int MaxUncountedCursorBytes = 1 << 20;
+
+    /// <summary>An operation of a transaction has about this size or more.</summary>
+    private const int OperationBytes = 16;
 
     public Horizon Horizon { get; } = compacted.Horizon;
 
@@ -86,6 +90,7 @@ internal sealed class KeyValueView(
             return Refusal.UnknownCommand.At(Revision);
         }
 
+        ReadMeter.Spend(request.Length / OperationBytes);
         if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Keys) is { } refusal)
         {
             return refusal.At(Revision);
@@ -109,10 +114,6 @@ internal sealed class KeyValueView(
         };
     }
 
-    /// <summary>Whether a query may take too long for a thread that is shared with other work.</summary>
-    public bool IsExpensive(ReadOnlyMemory<byte> query) =>
-        Command.TryDecode(query, out var kind, out var request, out _) && RequestCost.IsExpensiveRead(kind, request, Keys, Revision);
-
     /// <summary>Whether a command would noticeably delay the commands after it.</summary>
     public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn
@@ -124,6 +125,7 @@ internal sealed class KeyValueView(
         if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;
 
         using var files = Index.Older.Pin();
+        ReadMeter.Spend(message.Length / OperationBytes);
 
         // Check the permissions first, because the estimate reveals how many keys a range has.
         if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } refusal) return refusal.At(Revision);
@@ -150,6 +152,8 @@ internal sealed class KeyValueView(
             return Refusal.Compacted.At(Revision);
         }
 
+        // The request limit also limits the size of a value.
+        if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.Excuse();
         var result = RangeAnswer.Encode(Keys, fields, readRevision, answerLimitBytes, memory);
 
         // Check again, because a compaction during the read may have dropped versions.

@@ -7,16 +7,21 @@ using Grpc.Core;
 
 namespace ActorQuorum.Chaos.Pressure;
 
-/// <summary>A modest user of the healthy majority. It holds a lock, and gets and deletes keys over otherwise idle connections.</summary>
+/// <summary>A modest user of the healthy majority. It holds a lock, and gets, lists and deletes keys over its own connections.</summary>
 internal sealed class Bystander(DiskFiller filler, Violations violations) : IDisposable
 {
     private const int Keys = 1024;
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(50);
 
+    /// <summary>Three nodes, their writers and the scans share the machine, so this is far above the usual wait.</summary>
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
+
     private readonly NodeConnection[] _nodes = [new(1), new(2)];
 
     public Latencies Gets { get; } = new();
+
+    public Latencies Ranges { get; } = new();
 
     public Latencies Deletes { get; } = new();
 
@@ -42,6 +47,15 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
 
     public Task GetAsync(CancellationToken stop) =>
         RepeatAsync(key => new RangeRequest { Key = key }, Gets, "gets are answered", isExcused: _ => false, stop);
+
+    /// <summary>Lists three keys of the load. The read is local, so it waits for nothing but other reads.</summary>
+    public Task ListAsync(CancellationToken stop) =>
+        RepeatAsync(_ => Scanner.CreateRequest(limit: 3), Ranges, "short ranges are answered", isExcused: _ => false, stop);
+
+    public void CheckWaits()
+    {
+        if (Ranges.Percentile > s_maxWait) violations.Add("a light client does not wait for heavy ones", $"short ranges: {Ranges}");
+    }
 
     public Task DeleteAsync(CancellationToken stop) =>
         RepeatAsync(key => new DeleteRangeRequest { Key = key }, Deletes, "deletes are answered", filler.HasStarvedNodesSince, stop);
@@ -84,11 +98,10 @@ internal sealed class Latencies
 
     public void Add(Latencies other) => _all.AddRange(other._all);
 
-    public override string ToString()
-    {
-        if (_all.Count == 0) return "none";
-        _all.Sort();
-        var percentile = _all[(int)Math.Ceiling(_all.Count * 0.99) - 1];
-        return $"99 % of {_all.Count} within {percentile.TotalMilliseconds:0} ms and all within {_all[^1].TotalMilliseconds:0} ms";
-    }
+    /// <summary>The time within which 99 % were answered.</summary>
+    public TimeSpan Percentile => _all.Order().ElementAtOrDefault((int)Math.Ceiling(_all.Count * 0.99) - 1);
+
+    public override string ToString() => _all.Count == 0
+        ? "none"
+        : $"99 % of {_all.Count} within {Percentile.TotalMilliseconds:0} ms and all within {_all.Max().TotalMilliseconds:0} ms";
 }

@@ -35,7 +35,7 @@ internal sealed class SeedRun : IDisposable
     public string Summary =>
         $"{_clock.Elapsed.TotalSeconds:0} s until {_phase}; {_writers.Sum(writer => writer.Accepted)} operations, "
         + $"{_writers.Sum(writer => writer.Refused)} refusals, {_peakDiskBytes >> 20} MiB used after the load; "
-        + $"gets {Bystander.Gets}; deletes {Bystander.Deletes}";
+        + $"gets {Bystander.Gets}; short ranges {Bystander.Ranges}; deletes {Bystander.Deletes}";
 
     public async Task RunAsync(string program)
     {
@@ -45,6 +45,7 @@ internal sealed class SeedRun : IDisposable
             Cluster.Start(program, _violations);
             await _checks.AllAnswerAsync("the cluster starts");
             await ServeUnderPressureAsync();
+            Bystander.CheckWaits();
             _phase = "the comparison";
             await _checks.AllAnswerAsync("every member catches up");
             await _checks.HashesAgreeAsync();
@@ -76,6 +77,7 @@ internal sealed class SeedRun : IDisposable
         service.Start(stop => Bystander.HoldLockAsync(acquired, stop));
         await acquired.Task.WaitAsync(_checks.GetPatience(), _violations.Any);
         service.Start(Bystander.GetAsync);
+        service.Start(Bystander.ListAsync);
         service.Start(Bystander.DeleteAsync);
         foreach (var writer in _writers) service.Start(writer.RenewAsync);
 
@@ -101,6 +103,7 @@ internal sealed class SeedRun : IDisposable
             if (shape.Has(Hardship.Crashes)) load.Start(CrashAsync);
             var watchers = shape.Has(Hardship.PastWatchers) ? LoadKeys.Groups : 0;
             foreach (var group in Enumerable.Range(0, watchers)) load.Start(stop => PastWatcher.RunAsync(_plan, group, stop));
+            for (var scanner = 0; watchers > 0 && scanner < Scanner.Count; scanner++) load.Start(Scanner.RunAsync);
             await Task.Delay(PressurePlan.LoadTime, _violations.Any);
         }
 

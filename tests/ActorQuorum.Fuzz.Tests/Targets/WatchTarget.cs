@@ -20,7 +20,11 @@ internal static class WatchTarget
         var request = WatchBase.Parse(bytes);
         using var cancellation = new CancellationTokenSource();
         var options = new WatchServiceOptions { FragmentBytes = 10 };
-        using var stream = new WatchStream(s_node, s_store.Watches, options, new(), _ => null, new ManualTime());
+        using var batches = new SharedBatches(new(), TimeProvider.System);
+        using var stream = new WatchStream(s_node, s_store.Watches, options, new(), _ => null, new ManualTime())
+        {
+            Batches = batches,
+        };
         for (var i = 0; i < 2; i++) stream.EnqueueAsync(request, default).GetAwaiter().GetResult();
 
         // Everything here completes synchronously, so all responses have been sent when SendAsync returns.

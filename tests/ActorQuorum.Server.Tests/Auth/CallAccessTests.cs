@@ -23,7 +23,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     private readonly ManualTime _time = new();
     private readonly CallAccess _access;
 
-    public CallAccessTests() => _access = new(_node, _time, log: _log);
+    public CallAccessTests() => _access = new(_node, _time, audit: new(_log, _time));
 
     public void Dispose() => _log.Dispose();
 
@@ -119,12 +119,13 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
         Call(bob);
         Call("x");
         _log.Lines.Count.ShouldBe(2);
-        _log.Has("its token is for the user alice, who does not exist").ShouldBeTrue();
+        _log.Has("login user \"alice\": its token is for a user who does not exist").ShouldBeTrue();
         _log.Has("\n").ShouldBeFalse();
 
         _time.Advance(TimeSpan.FromMinutes(10));
         Call(alice);
-        _log.Lines.Count.ShouldBe(3);
+        _log.Has("99 more in the last minute").ShouldBeTrue();
+        _log.Lines.Count.ShouldBe(4);
     }
 
     [Fact]
@@ -138,7 +139,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
             Should.Throw<RpcException>(() => _access.GetCaller(call));
         }
 
-        _log.Lines.Count.ShouldBe(20);
+        _log.Lines.Count.ShouldBe(100);
     }
 
     [Theory]

@@ -17,7 +17,7 @@ public sealed class RequestLimitsTests
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 10_000_000));
         var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
-        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the server waits for the rest");
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 2, "the server waits for the rest");
         budget.TakenBytes.ShouldBe(1_000_000 + MemoryBudget.CallBytes);
         _time.Advance(TimeSpan.FromSeconds(10));
         (await admission.InTime())
@@ -32,10 +32,10 @@ public sealed class RequestLimitsTests
         var admission = new RequestLimits(1_000_000, MemoryBudget.Unlimited, _time)
             .AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
-        for (var i = 0; i < 3; i++)
+        for (var i = 0; i < 5; i++)
         {
             admission.IsCompleted.ShouldBeFalse();
-            _time.Advance(TimeSpan.FromSeconds(4));
+            _time.Advance(TimeSpan.FromSeconds(2));
             await pipe.Writer.WriteAsync(new byte[1]);
         }
 

@@ -11,6 +11,7 @@ using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Watches;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Watches;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -30,6 +31,7 @@ public sealed class WatchStreamTests : IDisposable
     private readonly Body _body = new();
     private readonly EventEncoder _events = new();
     private readonly WatchServiceOptions _options;
+    private readonly SharedBatches _batches;
     private readonly WatchStream _stream;
     private readonly WatchOutput _output;
     private readonly Task _sending;
@@ -40,7 +42,8 @@ public sealed class WatchStreamTests : IDisposable
         {
             FragmentBytes = 100, MaxResponseBytes = 500_000, WatchMemory = _watchMemory, EventMemory = _memory, SpareMemory = _spare,
         };
-        _stream = new(_node, _store.Watches, _options, _events, _ => null, _time);
+        _batches = new(_options, _time);
+        _stream = new(_node, _store.Watches, _options, _events, _ => null, _time) { Batches = _batches };
         _output = new(_client, _body, _time, _cancellation.Token) { PieceBytes = 32 << 10 };
         _sending = _stream.SendAsync(_output, _cancellation.Token);
     }
@@ -49,6 +52,7 @@ public sealed class WatchStreamTests : IDisposable
     {
         _cancellation.Cancel();
         _stream.Dispose();
+        _batches.Dispose();
         _cancellation.Dispose();
     }
 
@@ -62,33 +66,39 @@ public sealed class WatchStreamTests : IDisposable
         answer.CancelReason.ShouldContain("a response can have only 500000; watch with fragments");
     }
 
-    [Fact]
-    public async Task A_revision_with_very_many_events_arrives_whole_and_after_the_earlier_ones()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1 << 20)]
+    public async Task A_revision_with_very_many_events_arrives_whole_and_after_the_earlier_ones(int spareBytes)
     {
+        _spare.LimitBytes = spareBytes;
         const int Keys = 3000;
         for (var i = 0; i < Keys; i++) Put($"a{i:D4}", "old");
         var first = _store.Revision;
         DeleteAll();
 
         await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b"), StartRevision = first, PrevKv = true });
-        (await _client.NextAsync()).Header.Revision.ShouldBe(first);
+        var earlier = await _client.NextAsync();
+        earlier.Header.Revision.ShouldBe(first);
         var large = await _client.NextAsync();
 
-        await Eventually.ShouldBeAsync(() => _body.Written.WrittenCount == large.LaterBytes, "all events are written");
-        WatchResponse.Parser.ParseFrom(_body.Written.WrittenSpan).Events.Select(each => each.PrevKv.Key.ToStringUtf8())
+        await Eventually.ShouldBeAsync(() => _body.Written.WrittenCount == earlier.LaterBytes + large.LaterBytes, "all is written");
+        WatchResponse.Parser.ParseFrom(_body.Written.WrittenSpan[earlier.LaterBytes..]).Events
+            .Select(each => each.PrevKv.Key.ToStringUtf8())
             .ShouldBe(Enumerable.Range(0, Keys).Select(i => $"a{i:D4}"));
     }
 
     [Fact]
     public async Task A_response_is_never_completed_without_events_that_were_compacted_meanwhile()
     {
-        _store.Watches.RetainedBytes = 0;
+        _store.Watches.RetainedBytes = _spare.LimitBytes = 0;
         for (var i = 0; i < 3000; i++) Put($"a{i:D4}", "old");
         await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b"), PrevKv = true });
         _client.IsBlocked = true;
         DeleteAll();
         var large = await _client.NextAsync();
 
+        _time.Advance(WatchHolds.MaxTime);
         for (var i = 0; i < 3000; i++) Put("c");
         _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _store.Revision }));
         _client.IsBlocked = false;
@@ -152,16 +162,38 @@ public sealed class WatchStreamTests : IDisposable
     }
 
     [Fact]
-    public async Task A_watch_that_is_far_behind_waits_for_its_turn_and_can_be_cancelled()
+    public async Task A_large_revision_is_read_once_for_all_its_watches_and_its_memory_returns()
     {
-        for (var i = 0; i < 3000; i++) Put("a");
-        await _options.CatchUpGate.WaitAsync();
-        await CreateAsync(new() { Key = Text("a"), StartRevision = 2 });
+        for (var i = 0; i < 3000; i++) Put($"a{i:D4}");
+        for (var i = 0; i < 3; i++) await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b") });
+        DeleteAll();
 
-        await _cancellation.CancelAsync();
+        WatchAnswer[] answers = [await _client.NextAsync(), await _client.NextAsync(), await _client.NextAsync()];
 
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => _sending.InTime());
-        _client.Waiting.ShouldBe(0);
+        await Eventually.ShouldBeAsync(() => _body.Written.WrittenCount == answers.Sum(answer => answer.LaterBytes), "all is written");
+        WatchResponse.Parser.ParseFrom(_body.Written.WrittenSpan).Events.Count.ShouldBe(9000);
+        _batches.ReadCount.ShouldBe(1);
+        await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the batch is idle, and the holds have ended");
+        _time.Advance(TimeSpan.FromSeconds(1));
+        _spare.TakenBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_compaction_does_not_overtake_a_live_watch_that_gets_a_large_revision()
+    {
+        _store.Watches.RetainedBytes = 0;
+        for (var i = 0; i < 3000; i++) Put($"a{i:D4}");
+        await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b") });
+        _client.IsBlocked = true;
+        DeleteAll();
+        await _client.NextAsync();
+
+        Put("a");
+        for (var i = 0; i < 3000; i++) Put("c");
+        _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _store.Revision }));
+        _client.IsBlocked = false;
+
+        (await _client.NextAsync()).IsCanceled.ShouldBeFalse();
     }
 
     [Fact]

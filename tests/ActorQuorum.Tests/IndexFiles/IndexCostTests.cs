@@ -173,6 +173,26 @@ public sealed class IndexCostTests
             _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse(line), Caller.Process))!.Error.ShouldBeNull(line);
     }
 
+    [Theory]
+    [InlineData("k l")]
+    [InlineData("own owo")]
+    public void A_permission_check_does_not_walk_the_deleted_keys_of_a_lease(string permitted)
+    {
+        string[] lines = ["user add root", "user grant root root", "user add a", "role add r", "user grant a r", "role grant r own owo 2"];
+        foreach (var line in lines.Append($"role grant r {permitted} 2")) _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse(line)));
+        _rig.Apply(StoredText.Put("own1", "v", Lease));
+        _rig.Flush();
+        Delete("k", "l");
+        _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse("enable")));
+        var request = new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("own2"), Lease = Lease };
+        var put = Command.Encode(CommandKind.Put, request, _rig.Store.Auth.Users["a"].ToCaller());
+
+        _rig.Files.ReadSizes.Clear();
+        _rig.Apply(put)!.Error.ShouldBeNull();
+
+        _rig.Files.ReadSizes.Count.ShouldBeLessThan(Keys / 4);
+    }
+
     [Fact]
     public void A_merge_is_dropped_unless_all_its_inputs_are_still_in_the_index()
     {

@@ -40,7 +40,7 @@ internal static class MirrorCommand
             try
             {
                 var path = parsed.GetValue(file) is [_, ..] given ? given : "mirror.state";
-                using var state = new MirrorState(path, (await target.ReadHeaderAsync()).ClusterId);
+                using var state = new MirrorState(path, (await target.ReadHeaderAsync()).ClusterId, to.ListAddresses(parsed));
                 if (state.EndedAt != 0) ReportEnded(state, parsed.GetValue(finish));
                 else if (parsed.GetValue(alone)) await FinishWithoutSourceAsync(target, state);
                 else await RunAsync(source, target, state, parsed.GetValue(finish), stop);
@@ -77,16 +77,13 @@ internal static class MirrorCommand
 
     private static async Task RunAsync(MirrorSide source, MirrorSide target, MirrorState state, bool finishes, CancellationToken stop)
     {
-        if (state.IsNew)
+        if (state.IsNew) state.Source = (await source.ReadHeaderAsync()).ClusterId;
+        if (state.Source == state.Target && await target.IsSameClusterAsync(source))
+            throw new CommandFailedException(ExitCode.Usage, "--from and --to are the same cluster.");
+        if (state.IsNew && await target.ReadAsync(keysOnly: true).AnyAsync(stop))
         {
-            state.Source = (await source.ReadHeaderAsync()).ClusterId;
-            if (state.Source == state.Target) throw new CommandFailedException(ExitCode.Usage, "--from and --to have the same cluster id.");
-            if (await target.ReadAsync(keysOnly: true).AnyAsync(stop))
-            {
-                throw new CommandFailedException(
-                    ExitCode.Failed,
-                    "the target has keys, which a mirror would delete. Use an empty cluster, or the --state of its mirror.");
-            }
+            throw new CommandFailedException(
+                ExitCode.Failed, "the target has keys, which a mirror would delete. Use an empty cluster, or the --state of its mirror.");
         }
 
         using var notes = new LeaseNotes($"{state.Path}.leases");
@@ -111,6 +108,8 @@ internal static class MirrorCommand
         private readonly Option<string?> _authority = Add(command, $"{name}-cacert", "FILE", $"The {side}'s certificate authority.");
         private readonly Option<string?> _certificate = Add(command, $"{name}-cert", "FILE", $"The certificate for the {side}.");
         private readonly Option<string?> _key = Add(command, $"{name}-key", "FILE", "The private key of that certificate.");
+
+        public string[] ListAddresses(ParseResult parsed) => parsed.GetValue(_endpoints)!.Split(',', StringSplitOptions.TrimEntries);
 
         public MirrorSide Connect(ParseResult parsed, TimeSpan timeout, CancellationToken stop)
         {

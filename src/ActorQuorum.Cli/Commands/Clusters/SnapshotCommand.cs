@@ -25,12 +25,13 @@ internal static class SnapshotCommand
 
     private static DocumentedCommand BuildSave()
     {
-        var file = new Argument<string>("FILE") { Description = "The new file. It must not exist yet." };
+        var file = new Argument<string>("FILE") { Description = "The new file. It must not exist yet. - is standard output." };
         var client = new ClientOptions(OutputFormat.Simple);
         var command = new DocumentedCommand(
             "save",
             "Saves the data of a running node to a file, and verifies the file.",
-            "aq snapshot save backup.snap --endpoints 127.0.0.1:2392")
+            "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
+            "aq snapshot save - > backup.snap")
         {
             file,
         };
@@ -39,9 +40,15 @@ internal static class SnapshotCommand
         {
             using var etcd = client.Connect(parsed);
             var path = parsed.GetRequiredValue(file);
-            NewFile.Check(path);
+            if (path != "-") NewFile.Check(path);
             try
             {
+                if (path == "-")
+                {
+                    await SnapshotDownload.PrintAsync(etcd.Session, client.Timeout(parsed), stop);
+                    return ExitCode.Ok;
+                }
+
                 var summary = await SnapshotDownload.SaveAsync(etcd.Session, path, client.Timeout(parsed), stop);
                 summary.Print(client.Format(parsed), path);
                 return ExitCode.Ok;

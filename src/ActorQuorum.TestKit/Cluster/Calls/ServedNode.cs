@@ -3,6 +3,7 @@ using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
@@ -56,7 +57,7 @@ internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) :
         new(ProposeAsync(command, cancellationToken));
 
     public ValueTask<CommandResult> QueryInBatchAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
         new(QueryAsync(query, consistency, cancellationToken));
 
     public long GetCapacityBytes() => long.MaxValue;

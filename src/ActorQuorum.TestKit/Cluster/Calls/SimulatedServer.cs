@@ -27,8 +27,7 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
         // A meter would stay registered in the test's process. A disposed one records nothing.
         using var instruments = new ServerInstruments(this, node.Name, MemoryBudget.Unlimited);
 
-        // A watch that waits at the gate would continue on the thread pool.
-        var server = new ServiceHost(MemoryBudget.Unlimited, instruments, _program.Time, this) { MaxCatchUps = int.MaxValue };
+        var server = new ServiceHost(MemoryBudget.Unlimited, instruments, _program.Time, this);
         _services = new(new ServedNode(host.Cluster, node), node.Options.Limits, node.Options.Server, server);
         _services.AddTo(this);
     }

@@ -15,7 +15,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private readonly MessageLog _messages = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
-    private readonly TroubleWatch _troubles = new(node.Logger, node.NameOf, node.ReplaceDirectory);
+    private readonly TroubleWatch _troubles = new(node);
     private readonly LagWatch _lag = new(node);
     private readonly LogRoom _room = new(node);
     private readonly LeaderFitness _fitness = new(node);

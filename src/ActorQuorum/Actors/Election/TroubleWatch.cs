@@ -5,23 +5,22 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>Logs the trouble of this node and of its followers once, and replaces a data directory that the cluster cannot use.</summary>
-/// <param name="logger">The logger.</param>
-/// <param name="nameOf">Returns the name of a member.</param>
-/// <param name="replaceDirectory">Restarts the node with an empty data directory whose incarnation is above the given one.</param>
-internal sealed class TroubleWatch(ILogger logger, Func<MemberId, string> nameOf, Action<ulong>? replaceDirectory)
+internal sealed class TroubleWatch(Replica node)
 {
     /// <summary>How long to wait before asking again, because a restart can fail.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
     private TimeSpan _nextReplacement;
+    private bool _isSlow;
 
     public void Check(RaftCore core, TimeSpan now)
     {
         Report(core.Self, core.Trouble);
+        ReportPace(core.SlowDisk);
         if (!core.NeedsNewDirectory || now < _nextReplacement) return;
         _nextReplacement = now + s_retryPause;
-        replaceDirectory?.Invoke(core.KnownIncarnation);
+        node.ReplaceDirectory?.Invoke(core.KnownIncarnation);
     }
 
     public void Report(MemberId member, MemberTrouble trouble)
@@ -30,11 +29,30 @@ internal sealed class TroubleWatch(ILogger logger, Func<MemberId, string> nameOf
         if (trouble == MemberTrouble.None)
         {
             _logged.Remove(member, out var ended);
-            if (ended == MemberTrouble.DiskHung) logger.LogInformation("The disk of {Member} responds again", nameOf(member));
+            if (ended == MemberTrouble.DiskHung) node.Logger.LogInformation("The disk of {Member} responds again", node.NameOf(member));
             return;
         }
 
         _logged[member] = trouble;
-        logger.LogWarning("{Problem} {Remedy}", trouble.Describe(nameOf(member)), trouble.Advise());
+        node.Logger.LogWarning("{Problem} {Remedy}", trouble.Describe(node.NameOf(member)), trouble.Advise());
+    }
+
+    private void ReportPace(SlowWrite? write)
+    {
+        if (write.HasValue == _isSlow) return;
+        _isSlow = write.HasValue;
+        if (write is not { } slow)
+        {
+            node.View.Problems.Clear(ProblemKind.SlowDisk);
+            node.Logger.LogInformation("The disk of {Member} is fast again", node.Name);
+            return;
+        }
+
+        var description = FormattableString.Invariant(
+            $"The disk of {node.Name} is slow: a write took at least {slow.Own.TotalMilliseconds:F0} ms, ")
+            + FormattableString.Invariant($"and its followers needed {slow.Quorum.TotalMilliseconds:F0} ms.");
+        const string Remedy = "It hands over, and leaves the lead to the others until its writes are fast again. Check that disk.";
+        node.View.Problems.Set(new(ProblemKind.SlowDisk, description, Remedy));
+        node.Logger.LogWarning("{Problem} {Remedy}", description, Remedy);
     }
 }

@@ -18,10 +18,6 @@ namespace ActorQuorum.Actors.Indexes;
 internal sealed class IndexReclaimer(
     ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, IndexMerger merger, ValueReclaimer valueReclaimer)
 {
-    // A round begins when this part of the index files is garbage.
-    private const int GarbageDivisor = 3;
-    private const int GarbageDivisorIfShort = 16;
-
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_minPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
@@ -87,7 +83,8 @@ internal sealed class IndexReclaimer(
 
         // A new sweep would start at the first key again. That helps only if the current merge cannot go on, or is outdated.
         if (merger.IsMergingOldest && !merger.LacksRoom && !IsMergeOutdated) return;
-        var hasGarbage = index.Horizon.Progress > _sweptCompaction && IndexUse.Of(index).GarbageBytes >= GetMinGarbageBytes(index);
+        var minGarbageBytes = Math.Max(_values.Options.StepBytes, valueReclaimer.GetMinGarbageBytes(index.Older.UsedBytes));
+        var hasGarbage = index.Horizon.Progress > _sweptCompaction && IndexUse.Of(index).GarbageBytes >= minGarbageBytes;
         var isNeeded = IsSweepNeeded();
         if (!isNeeded && !hasGarbage && valueReclaimer.Wanted is null && FindHealed(index).Count == 0) return;
         _triedCompaction = index.Horizon.Progress;
@@ -102,14 +99,6 @@ internal sealed class IndexReclaimer(
                 round.Revision = Index.Revision;
             },
             () => _isBusy = false);
-    }
-
-    /// <summary>While puts are refused, any garbage is worth freeing.</summary>
-    private long GetMinGarbageBytes(KeyIndexRoot index)
-    {
-        if (node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsAtLimit: true }) return _values.Options.StepBytes;
-        var divisor = node.Disk is { IsShort: true } ? GarbageDivisorIfShort : GarbageDivisor;
-        return Math.Max(_values.Options.StepBytes, index.Older.UsedBytes / divisor);
     }
 
     private void Prepare(Round round, KeyIndexRoot index)

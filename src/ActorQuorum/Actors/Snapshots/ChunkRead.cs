@@ -21,6 +21,9 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
 {
     public long Offset => offset;
 
+    /// <summary>The transfer may have to go back this far.</summary>
+    public int InFlightBytes { get; init; }
+
     /// <summary>Null if the read has failed, or has only come closer to the offset at which a transfer resumes.</summary>
     public byte[]? Bytes { get; private set; }
 
@@ -54,6 +57,7 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
     {
         try
         {
+            (file as ExpandedSnapshot)?.Keep(InFlightBytes);
             if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, UpkeepDisk.PieceBytes)) return;
             var bytes = new byte[length];
             file.Read(offset, bytes);

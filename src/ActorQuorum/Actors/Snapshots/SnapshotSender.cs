@@ -21,11 +21,6 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
     private const int MaxTransfers = 2;
 
-    /// <summary>
-    /// The maximum number of unacknowledged bytes per follower. A full window delays heartbeats by 21 ms on a 100 Mbit/s link.
-    /// </summary>
-    private const int WindowBytes = 256 << 10;
-
     /// <summary>How many times the follower can report damaged or lost bytes before the leader gives up.</summary>
     private const int MaxRetries = 4;
 
@@ -206,11 +201,11 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
 
         var inFlightBytes = transfer.Next - transfer.Acknowledged;
         var hasRoom = transfer.Next < transfer.SizeBytes
-            && (inFlightBytes == 0 || inFlightBytes + node.SnapshotOptions.ChunkSizeBytes <= WindowBytes);
+            && (inFlightBytes == 0 || inFlightBytes + node.SnapshotOptions.ChunkSizeBytes <= transfer.Window.SizeBytes);
         if (transfer.IsReading || !hasRoom || !_sendRate.HasCapacity(now)) return;
         transfer.IsReading = true;
         var length = (int)Math.Min(node.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.Next);
-        var read = new ChunkRead(transfer.File, transfer.Next, length);
+        var read = new ChunkRead(transfer.File, transfer.Next, length) { InFlightBytes = transfer.Window.PeakBytes };
         disk.Run(read.Run, () => OnRead(transfer, read));
     }
 
@@ -245,6 +240,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
 
         _sendRate.Spend(chunk.Length);
         transfer.Next += chunk.Length;
+        transfer.Window.OnSent(transfer.Next, transfer.Acknowledged, context.Now);
     }
 
     private void OnNothingRead(OutgoingTransfer transfer, IOException? damage)
@@ -282,6 +278,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         if (transfer.IsAnswered)
         {
             transfer.Acknowledged = Math.Max(transfer.Acknowledged, offset);
+            transfer.Window.OnAcknowledged(offset, context.Now);
             return;
         }
 
@@ -297,6 +294,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         }
 
         transfer.IsAnswered = true;
+        transfer.Window.Reset();
         transfer.LastAdvance = context.Now;
         transfer.Acknowledged = transfer.Next = offset;
     }
@@ -368,53 +366,4 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         });
         BeginQueued();
     }
-}
-
-/// <summary>The state of a snapshot that is sent to a follower.</summary>
-internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snapshot, IFile file, TimeSpan now)
-{
-    public MemberId To { get; } = to;
-
-    public long Term { get; } = term;
-
-    public SnapshotFile Snapshot { get; } = snapshot;
-
-    public IFile File { get; } = file;
-
-    public long SizeBytes { get; set; }
-
-    /// <summary>Whether the follower has not named its snapshot yet.</summary>
-    public bool AwaitsBase { get; set; }
-
-    public TimeSpan NextQuestion { get; set; }
-
-    public ulong Id { get; set; }
-
-    public bool IsReady { get; set; }
-
-    /// <summary>Whether the follower has replied to the offer with a start offset.</summary>
-    public bool IsAnswered { get; set; }
-
-    public bool IsReading { get; set; }
-
-    public long Acknowledged { get; set; }
-
-    public long Next { get; set; }
-
-    public int DamageReports { get; set; }
-
-    /// <summary>How many times the follower rejected the complete snapshot as damaged.</summary>
-    public int DamagedTransfers { get; set; }
-
-    /// <summary>How many times the follower reported fewer bytes than it had already acknowledged.</summary>
-    public int Losses { get; set; }
-
-    public TimeSpan NextOffer { get; set; } = now;
-
-    public TimeSpan LastHeard { get; set; } = now;
-
-    public TimeSpan LastAdvance { get; set; } = now;
-
-    /// <summary>When the follower last received new bytes or lost some.</summary>
-    public TimeSpan LastProgress { get; set; } = now;
 }

@@ -3,6 +3,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Merges;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
@@ -17,6 +18,10 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
 {
     /// <summary>Each start of the node leaves a small file. This many of them are merged.</summary>
     private const int MaxSmallFiles = 16;
+
+    // The index is written again when the garbage has this part of its size.
+    private const int GarbageDivisor = 3;
+    private const int GarbageDivisorIfShort = 16;
 
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(10);
@@ -45,6 +50,13 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
 
     /// <summary>For a purge, the files up to this number are emptied, however little garbage they have.</summary>
     public int EmptiesUpTo { get; set; }
+
+    /// <summary>Returns how much garbage is worth writing an index again. While puts are refused, any garbage is.</summary>
+    public long GetMinGarbageBytes(long indexBytes)
+    {
+        if (node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsAtLimit: true }) return 0;
+        return indexBytes / (node.Disk is { IsShort: true } ? GarbageDivisorIfShort : GarbageDivisor);
+    }
 
     public void Continue()
     {
@@ -95,17 +107,32 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
         }
     }
 
-    /// <summary>A pass begins when the garbage is half as large as the values in use, or sooner if the disk is nearly full.</summary>
+    /// <summary>
+    /// A pass begins when the garbage is half as large as the values in use, or sooner if the disk is nearly full. It must also pay for
+    /// the index, which names the values and is therefore written again.
+    /// </summary>
     private bool IsWorthAPass(List<ValueFile> files)
     {
         var usedBytes = node.View.State.View.Keys.Sizes.DiskBytes - values.New.SizeBytes;
         var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
-        return garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) || HasManySmall(files)
+        return (garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) && PaysForIndex(garbageBytes)) || HasManySmall(files)
             || files.Exists(file => file.Number <= EmptiesUpTo);
     }
 
-    private bool HasManySmall(List<ValueFile> files) =>
-        files.Count(file => file.State == ValueFileState.Sealed && file.SizeBytes < SmallBytes) > MaxSmallFiles;
+    private bool PaysForIndex(long garbageBytes)
+    {
+        var index = node.View.State.View.Index;
+        return index.HasFiles
+            ? garbageBytes + IndexUse.Of(index).GarbageBytes >= GetMinGarbageBytes(index.Older.UsedBytes)
+            : garbageBytes >= GetMinGarbageBytes(disk.Snapshots.Newest?.SizeBytes ?? 0);
+    }
+
+    /// <summary>Each small file counts as much as the least garbage that is worth a pass.</summary>
+    private bool HasManySmall(List<ValueFile> files)
+    {
+        var count = files.Count(file => file.State == ValueFileState.Sealed && file.SizeBytes < SmallBytes);
+        return count > MaxSmallFiles && PaysForIndex(count * SmallBytes);
+    }
 
     private void End(ReclaimPass pass)
     {

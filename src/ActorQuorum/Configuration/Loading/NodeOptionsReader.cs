@@ -99,6 +99,7 @@ public static class NodeOptionsReader
             Log = SettingsReader.ReadLog(storage),
             Snapshot = SettingsReader.ReadSnapshot(root.Section("snapshot"), root.Section("limits")),
             Compaction = SettingsReader.ReadCompaction(root.Section("compaction")),
+            Backup = SettingsReader.ReadBackup(root.Section("backup")),
             Runtime = SettingsReader.ReadRuntime(root),
             Akka = akka,
             Metrics = SettingsReader.ReadMetrics(root.Section("metrics")),

@@ -45,6 +45,8 @@ internal static class LoggingReader
             Transport = ReadLevel("transport"),
             Roles = ReadLevel("roles"),
             Server = ReadLevel("server"),
+            Audit = ReadLevel("audit"),
+            SlowRequests = ReadLevel("slow-requests"),
             Process = ReadLevel("process"),
             Http = ReadLevel("http"),
         };

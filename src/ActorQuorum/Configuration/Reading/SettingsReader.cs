@@ -152,6 +152,21 @@ internal static class SettingsReader
         MaxRevisions = section.IsOff("max-revisions") ? null : section.Count("max-revisions", 1, int.MaxValue),
     };
 
+    public static BackupOptions ReadBackup(SettingsSection section)
+    {
+        var backup = new BackupOptions
+        {
+            Directory = section.OptionalPath("directory"),
+            Period = section.Duration("period", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
+            Keep = section.Count("keep", 1, 10_000),
+            Command = section.OptionalPath("command"),
+            CommandTimeout = section.Duration("command-timeout", TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1)),
+        };
+        return backup is { Directory: null, Command: not null } && !section.IsSet("directory")
+            ? throw section.Error("command", "has no effect without a directory: set backup.directory.")
+            : backup;
+    }
+
     public static NodeRuntime ReadRuntime(SettingsSection root) =>
         OldRuntimes.Find(root.Text("runtime")) ?? root.Choice("runtime", Runtimes);
 
@@ -179,6 +194,10 @@ internal static class SettingsReader
             TokenMaxAge = section.IsOff("token-max-age")
                 ? null
                 : section.Duration("token-max-age", TimeSpan.FromSeconds(1), TimeSpan.FromDays(366)),
+            SlowRequestTime = section.IsOff("slow-request-time")
+                ? null
+                : section.Duration("slow-request-time", TimeSpan.FromMilliseconds(1), TimeSpan.FromDays(1)),
+            LargeRequestBytes = section.IsOff("large-request-size") ? null : section.Size("large-request-size", KiB, GiB),
             Tls = tls,
         };
     }

@@ -6,19 +6,19 @@ namespace ActorQuorum.Durability.Snapshots;
 
 /// <summary>
 /// Reads a snapshot of format 2 as a file of format 1, with its keys and values in place. Its bytes are produced only as they
-/// are read, and are the same each time. Reading backwards starts again from the beginning, unless the bytes are among the last
-/// <see cref="KeptBytes"/>. This class is not thread-safe.
+/// are read, and are the same each time. Reading backwards starts again from the beginning, unless the bytes are among the last ones
+/// (<see cref="Keep"/>). This class is not thread-safe.
 /// </summary>
 /// <param name="index">The snapshot's file. It is closed with this object.</param>
 /// <param name="snapshot">The snapshot.</param>
 /// <param name="values">The store that has the values.</param>
 internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, ValueStore values) : ReadOnlyFile
 {
-    /// <summary>More than a transfer has in flight.</summary>
-    private const int KeptBytes = 512 << 10;
+    private const int SpareBytes = 256 << 10;
 
     private readonly int _headerBytes = snapshot.Header.ToBytes().Length;
     private readonly SnapshotHeader _header = snapshot.Header with { HasReferences = false };
+    private int _keptBytes = 2 * SpareBytes;
     private Expansion? _expansion;
     private (ReferenceReader Reader, IStateCapture Keys, CountingSink Sink)? _measuring;
     private long? _stateBytes = snapshot.References!.Keys is null ? snapshot.References.StateBytes : null;
@@ -41,6 +41,9 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
         }
     }
 
+    /// <summary>Keeps more bytes than a transfer has in flight.</summary>
+    public void Keep(int inFlightBytes) => _keptBytes = Math.Max(_keptBytes, inFlightBytes + SpareBytes);
+
     /// <summary>Takes a step toward <see cref="IsMeasured"/>. It reads index files, but no values.</summary>
     /// <inheritdoc cref="Read"/>
     public void Measure(int budgetBytes)
@@ -57,12 +60,12 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
 
     /// <summary>Moves about <paramref name="budgetBytes"/> toward an offset. Returns true if a read there is cheap.</summary>
     /// <inheritdoc cref="Read"/>
-    public bool Seek(long offset, int budgetBytes) => Produce(offset, offset, keptBytes: KeptBytes, budgetBytes).Length >= offset;
+    public bool Seek(long offset, int budgetBytes) => Produce(offset, offset, keptBytes: _keptBytes, budgetBytes).Length >= offset;
 
     /// <exception cref="ValueUnavailableException">A value is damaged.</exception>
     /// <exception cref="SnapshotDamagedException">The file of format 2 is damaged.</exception>
     public override int Read(long offset, Span<byte> into) =>
-        Produce(offset, Math.Min(offset + into.Length, Length), KeptBytes + into.Length, long.MaxValue).Read(offset, into);
+        Produce(offset, Math.Min(offset + into.Length, Length), _keptBytes + into.Length, long.MaxValue).Read(offset, into);
 
     public override void Dispose()
     {

@@ -1,3 +1,5 @@
+using ActorQuorum.Platform.Turns;
+
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
@@ -68,6 +70,7 @@ internal readonly ref struct DiskReads
     /// <summary>Counts a block of the index. Work that reads too many is repeated on another thread, as after a miss.</summary>
     public static void CountBlock()
     {
+        ReadMeter.Spend();
         if (t_areForbidden && ++t_blocks > MaxBlocks) throw NotCached();
     }
 

@@ -1,26 +1,49 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Platform.Turns;
 
 namespace ActorQuorum.Durability.Values;
 
-/// <summary>Runs the reads of clients, so that none of them waits for the disk on a shared thread.</summary>
-/// <param name="store">Null if all values are in memory, or in the simulator. Reads then run on the caller's thread.</param>
+/// <summary>Runs the reads of clients, so that none of them waits for the disk on a shared thread, or keeps one for long.</summary>
+/// <param name="store">Null if all values are in memory.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="timeout">How long a read waits for damaged values to be healed.</param>
 internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan timeout)
 {
-    private readonly ReaderThreads _threads = new();
+    private readonly ReaderThreads _streams = new(ReadLanes.DefaultLongSlots);
 
-    public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero);
+    /// <summary>Runs each read on its caller's thread, as the simulator needs it.</summary>
+    public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero) { Lanes = null };
 
-    /// <summary>Runs a read at once if its values are cached, and otherwise again on another thread.</summary>
+    public ReadLanes? Lanes { get; init; } = new(time, ReadLanes.DefaultLongSlots);
+
+    /// <summary>Runs the first piece of a read on this thread.</summary>
+    /// <remarks>The read must suit <see cref="DiskReads.TryWithout"/>.</remarks>
+    /// <returns>Null if the read needs the disk, or more steps. It then has at least <paramref name="steps"/>.</returns>
+    public static T? TryAtOnce<TState, T>(TState state, Func<TState, T> read, out long steps)
+        where T : class
+    {
+        steps = 0;
+        try
+        {
+            using var meter = ReadMeter.BeginShared();
+            return DiskReads.TryWithout(state, read);
+        }
+        catch (LongReadException outgrown)
+        {
+            steps = outgrown.Steps;
+            return null;
+        }
+    }
+
+    /// <summary>Runs a read at once if it is short and its values are cached, and otherwise again on another thread.</summary>
     /// <remarks>The read must suit <see cref="DiskReads.TryWithout"/>.</remarks>
     /// <inheritdoc cref="RetryAsync"/>
-    public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken)
+    public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, ReadTurn turn)
         where T : class =>
-        store is null ? new(read(state))
-        : DiskReads.TryWithout(state, read) is { } result ? new(result)
-        : new(RunOnThreadAsync(state, read, cancellationToken));
+        Lanes is null ? new(read(state))
+        : TryAtOnce(state, read, out var steps) is { } result ? new(result)
+        : new(RunOnThreadAsync(state, read, turn with { Steps = steps }));
 
     /// <summary>Repeats a read whenever a damaged value that it needs has been healed.</summary>
     /// <exception cref="ValueUnavailableException">A value has been compacted, or no member can supply it.</exception>
@@ -56,9 +79,9 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         }
     }
 
-    /// <summary>Runs work that reads the disk between its awaits.</summary>
+    /// <summary>Runs long work that reads the disk between its awaits. It must yield often, because it shares a few threads.</summary>
     public Task<T> RunBlockingAsync<T>(Func<Task<T>> work) =>
-        store is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _threads).Unwrap();
+        Lanes is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _streams).Unwrap();
 
     public static QuorumException IndexDamaged(ValueUnavailableException damage) => new(
         QuorumError.TimedOut, $"{EtcdErrors.IndexDamaged}; ask another member, and see `aq status`", damage);
@@ -67,8 +90,7 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         QuorumError.TimedOut,
         "values on this member's disk are damaged, and it is getting them from the others; retry, or ask another member", damage);
 
-    public Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, CancellationToken cancellationToken) =>
-        RetryAsync(
-            () => store is null ? Task.FromResult(read(state)) : _threads.RunAsync(() => read(state), cancellationToken),
-            cancellationToken);
+    /// <inheritdoc cref="ReadLanes.RunAsync"/>
+    public Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, ReadTurn turn) =>
+        RetryAsync(() => Lanes is null ? Task.FromResult(read(state)) : Lanes.RunAsync(() => read(state), turn), turn.CancellationToken);
 }

@@ -1,6 +1,7 @@
 using System.Threading.Tasks.Sources;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
@@ -21,6 +22,9 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
 
     /// <summary>Reads the values of the node instance that supplies the state.</summary>
     public ValueReader? Reader { get; init; }
+
+    /// <summary>The client of a query. Null for the node's own program.</summary>
+    public Requester? Requester { get; init; }
 
     /// <summary>The number of earlier attempts at this query.</summary>
     public int Attempts { get; init; }

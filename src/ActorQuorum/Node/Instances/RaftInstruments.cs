@@ -1,4 +1,5 @@
 using System.Diagnostics.Metrics;
+using ActorQuorum.Node.Backups;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
@@ -20,7 +21,7 @@ internal sealed class RaftInstruments : IDisposable
     private readonly Func<RaftActors> _actors;
 
     /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
-    public RaftInstruments(object scope, string node, ActorTally tally, Func<RaftActors> actors)
+    public RaftInstruments(object scope, string node, ActorTally tally, Func<RaftActors> actors, AutomaticBackups? backups = null)
     {
         _meter = CreateMeter(MeterName, scope, node);
         _actors = actors;
@@ -28,6 +29,7 @@ internal sealed class RaftInstruments : IDisposable
         AddRequestInstruments(tally);
         AddStorageInstruments(tally);
         AddPeerInstruments(tally);
+        AddBackupInstruments(backups);
     }
 
     private ReplicaView View => _actors().View;
@@ -156,6 +158,16 @@ internal sealed class RaftInstruments : IDisposable
         tally.BatchEntries = _meter.CreateHistogram(
             "actorquorum.log.batch.entries", "{entry}", "Entries written with one flush.", tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
+    }
+
+    private void AddBackupInstruments(AutomaticBackups? backups)
+    {
+        Gauge(
+            "actorquorum.backup.age", "s", "The age of this member's newest automatic backup, or -1 if it has none.",
+            () => (long)(backups?.Age?.TotalSeconds ?? -1));
+        Counter(
+            "actorquorum.backup.failures", "{backup}", "Failed attempts to write an automatic backup, or to run backup.command.",
+            () => backups?.FailureCount ?? 0);
     }
 
     private void AddPeerInstruments(ActorTally tally)

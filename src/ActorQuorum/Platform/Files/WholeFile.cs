@@ -63,12 +63,15 @@ internal sealed class WholeFile : IDisposable
     }
 
     /// <exception cref="IOException">The file exists, and <paramref name="replaces"/> is false.</exception>
-    public void Commit(bool replaces)
+    public void Commit(bool replaces) => CommitAs(_path, replaces);
+
+    /// <summary>Like <see cref="Commit"/>, for a name that depends on the content.</summary>
+    public void CommitAs(string path, bool replaces)
     {
         Close();
-        if (OperatingSystem.IsWindows()) HeldFiles.Wait(_path, () => WindowsFiles.TryMove(PartPath, _path, replaces), Thread.Sleep);
-        else File.Move(PartPath, _path, replaces);
-        FlushName(_path);
+        if (OperatingSystem.IsWindows()) HeldFiles.Wait(path, () => WindowsFiles.TryMove(PartPath, path, replaces), Thread.Sleep);
+        else File.Move(PartPath, path, replaces);
+        FlushName(path);
     }
 
     public void Dispose()

@@ -4,10 +4,8 @@ namespace ActorQuorum.Platform.Threads;
 /// A few threads that may wait for the disk. They start on demand and end when idle. On the thread pool, such waits would delay the event
 /// loop and the sockets. The limits on pending requests and on watch streams bound the queue.
 /// </summary>
-internal sealed class ReaderThreads : TaskScheduler
+internal sealed class ReaderThreads(int maxThreads = 8) : TaskScheduler
 {
-    public const int MaxThreads = 8;
-
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(10);
 
     /// <summary>The queue is also the monitor for the counts.</summary>
@@ -24,7 +22,7 @@ internal sealed class ReaderThreads : TaskScheduler
         {
             _tasks.Enqueue(task);
             Monitor.Pulse(_tasks);
-            if (_tasks.Count <= _idle || _threads == MaxThreads) return;
+            if (_tasks.Count <= _idle || _threads == maxThreads) return;
             _threads++;
         }
 

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Akka.Configuration;
 
@@ -10,13 +11,22 @@ internal sealed class TlsIdentity
 {
     private const string Section = "akka.remote.socket.tls";
 
+    /// <summary>The settings that only TLS can honour.</summary>
+    private static readonly string[] s_tlsKeys =
+        ["certificate.path", "min-version", "cipher-suites", "revocation-list", "allowed-common-names", "allowed-hostnames"];
+
     private readonly SslStreamCertificateContext _certificate;
     private readonly X509Certificate2Collection _authorities;
+    private readonly HandshakeRules _handshake;
+    private readonly CertificateRules _rules;
 
-    private TlsIdentity(SslStreamCertificateContext certificate, X509Certificate2Collection authorities)
+    private TlsIdentity(
+        SslStreamCertificateContext certificate, X509Certificate2Collection authorities, HandshakeRules handshake, CertificateRules rules)
     {
         _certificate = certificate;
         _authorities = authorities;
+        _handshake = handshake;
+        _rules = rules;
     }
 
     /// <summary>Loads the certificates, and reloads them whenever their files change.</summary>
@@ -33,16 +43,25 @@ internal sealed class TlsIdentity
         if (!config.GetBoolean("enabled"))
         {
             // A certificate with TLS turned off is most likely a mistake, so do not silently send plaintext.
-            if (string.IsNullOrEmpty(path)) return null;
-            throw new InvalidOperationException($"{Section}.certificate.path is set, but TLS is off: set {Section}.enabled = on.");
+            if (Array.Find(s_tlsKeys, each => ReadList(config, each).Length > 0) is not { } given) return null;
+            throw Invalid(given, $"is set, but TLS is off: set {Section}.enabled = on.");
         }
 
-        var files = new[] { path, key, config.GetString("authority.path") }.Where(file => !string.IsNullOrEmpty(file));
+        var handshake = new HandshakeRules(config.GetString("min-version"), ReadList(config, "cipher-suites"), Invalid);
+        var (names, hosts) = (ReadList(config, "allowed-common-names"), ReadList(config, "allowed-hostnames"));
+        if (CertificateRules.FindProblem(hosts) is { } problem) throw Invalid("allowed-hostnames", problem);
+        if (config.GetValue("revocation-list")?.IsArray() == true && ReadList(config, "revocation-list").Length > 0)
+            throw Invalid("revocation-list", "must be one file. It can contain several lists.");
+        var revocations = config.GetString("revocation-list");
+        var files = new[] { path, key, config.GetString("authority.path"), revocations }.Where(file => !string.IsNullOrEmpty(file));
         return new(files, ReadAll, onReload, TimeProvider.System);
 
         TlsIdentity ReadAll() => new(
             Read(config, "certificate.path", file => CertificateFile.ReadWithPrivateKey(file, key, password)),
-            Read(config, "authority.path", CertificateFile.ReadAuthorities));
+            Read(config, "authority.path", CertificateFile.ReadAuthorities), handshake, new(Section, ReadRevoked(), names, hosts));
+
+        RevokedCertificates? ReadRevoked() =>
+            string.IsNullOrEmpty(revocations) ? null : Read(config, "revocation-list", file => new RevokedCertificates(file));
     }
 
     /// <summary>
@@ -55,6 +74,8 @@ internal sealed class TlsIdentity
     {
         TargetHost = host,
         ClientCertificateContext = _certificate,
+        EnabledSslProtocols = _handshake.Protocols,
+        CipherSuitesPolicy = _handshake.Suites,
         CertificateChainPolicy = CertificateFile.CreatePolicy(_authorities),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) => IsAccepted(
             Validate(certificate, chain)
@@ -70,9 +91,18 @@ internal sealed class TlsIdentity
     {
         ServerCertificateContext = _certificate,
         ClientCertificateRequired = true,
+        EnabledSslProtocols = _handshake.Protocols,
+        CipherSuitesPolicy = _handshake.Suites,
         CertificateChainPolicy = CertificateFile.CreatePolicy(_authorities),
         RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAccepted(Validate(certificate, chain), onRefused),
     };
+
+    private static InvalidOperationException Invalid(string key, string problem) => new($"{Section}.{key} {problem}");
+
+    /// <summary>A variable or a flag holds a list in one string, separated by commas.</summary>
+    private static string[] ReadList(Config config, string key) => config.GetValue(key)?.IsArray() == true
+        ? [.. config.GetStringList(key)]
+        : (config.GetString(key) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     private static bool IsAccepted(string? refusal, Action<string> onRefused)
     {
@@ -93,7 +123,7 @@ internal sealed class TlsIdentity
         using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy(_authorities) };
         chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ServerPurpose);
         if (presentedChain is not null) chain.ChainPolicy.ExtraStore.AddRange(presentedChain.ChainPolicy.ExtraStore);
-        return chain.Build(member) ? null : CertificateFile.Explain(
+        return chain.Build(member) ? _rules.Check(member, chain) : CertificateFile.Explain(
             member, chain, "it presented a user certificate instead of a member certificate",
             "its certificate is not signed by this cluster's certificate authority");
     }

@@ -121,8 +121,11 @@ internal struct AccessRules
     private readonly bool IsPermitted(KeyAccess access, long leaseId) =>
         _index.Leases.Find(leaseId) is not { } lease || AreKeysPermitted(access, lease, _index);
 
-    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, IKeyReader index) =>
-        _auth.Permits(_user, access, from => index.FindLeaseKey(lease, from));
+    private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, IKeyReader index)
+    {
+        var rights = _auth.GetRights(_user, access);
+        return rights.Include(from => index.FindLeaseKey(lease, from, isHarmless: rights.IncludeKey));
+    }
 
     private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)
     {

@@ -75,10 +75,8 @@ internal sealed partial class AuthState
     public bool Permits(AuthUser user, KeyAccess access, KeyInterval interval) =>
         user.IsRoot || GetRights(user, access).Include(interval);
 
-    public bool Permits(AuthUser user, KeyAccess access, Func<byte[], byte[]?> findNextKey) =>
-        user.IsRoot || GetRights(user, access).Include(findNextKey);
-
-    private KeyRights GetRights(AuthUser user, KeyAccess access)
+    /// <summary>Returns the rights that the user's roles list. Root has all rights anyway.</summary>
+    public KeyRights GetRights(AuthUser user, KeyAccess access)
     {
         var rights = _rights.GetOrAdd(user.Name, static (_, found) => found.State.GetRights(found.User), (State: this, User: user));
         return access == KeyAccess.Read ? rights.Read : rights.Write;

@@ -28,7 +28,9 @@ internal sealed class KeyRights
     /// <summary>
     /// Whether all the keys are included. A lease can have many keys, so this method searches once per interval, not once per key.
     /// </summary>
-    /// <param name="findNext">Returns the first of the keys at or after its argument, or null.</param>
+    /// <param name="findNext">
+    /// Returns the first of the keys at or after its argument, or null. It may also return any earlier key that is included.
+    /// </param>
     public bool Include(Func<byte[], byte[]?> findNext)
     {
         for (var key = findNext([]); key is not null;)
@@ -39,6 +41,8 @@ internal sealed class KeyRights
 
         return true;
     }
+
+    public bool IncludeKey(byte[] key) => Find(key) is not null;
 
     private Interval? Find(ReadOnlySpan<byte> key)
     {

@@ -45,7 +45,10 @@ internal interface IKeyReader
     IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest);
 
     /// <summary>Returns the first key of a lease at or after a key, or null.</summary>
-    byte[]? FindLeaseKey(Lease lease, byte[] from);
+    /// <param name="lease">The lease.</param>
+    /// <param name="from">The lowest key.</param>
+    /// <param name="isHarmless">The search may end at such a key even if it has left the lease. It then skips many deleted keys.</param>
+    byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless);
 }
 
 /// <summary>Edits the revision in progress. One thread may use it. Reads see each edit, and an edit that throws has no effect.</summary>

@@ -99,7 +99,7 @@ internal sealed class KeyIndex : IKeyIndex
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = IKeyReader.Newest) =>
         Current.Versions(from, revision);
 
-    public byte[]? FindLeaseKey(Lease lease, byte[] from) => Current.FindLeaseKey(lease, from);
+    public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless) => Current.FindLeaseKey(lease, from, isHarmless);
 
     IKeyReader IKeyIndex.Freeze() => Freeze();
 

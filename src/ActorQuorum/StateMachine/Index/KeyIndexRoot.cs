@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Commands;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Runs;
 
@@ -125,8 +126,13 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         return layers.ListLive(new(from ?? [], null), lease.Id).Take(lease.KeyCount);
     }
 
-    public byte[]? FindLeaseKey(Lease lease, byte[] from) =>
-        Leases.HasOnlyRecent(lease) ? Leases.ListRecent(lease.Id, from).FirstOrDefault() : GetLeaseKeys(lease, from).FirstOrDefault()?.Key;
+    public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless)
+    {
+        ReadMeter.Spend();
+        return Leases.HasOnlyRecent(lease)
+            ? Leases.ListRecent(lease.Id, from).FirstOrDefault()
+            : Runs.ScanLease(new(from, null), lease.Id, isHarmless).FirstOrDefault().Key;
+    }
 
     /// <summary>Returns the size of the history after <see cref="Oldest"/>. It depends only on the content of the store.</summary>
     public StoredBytes MeasureHistory() => Runs.MeasureHistory(Oldest);

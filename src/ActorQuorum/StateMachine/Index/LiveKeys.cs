@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Index;
@@ -60,12 +61,13 @@ internal ref struct LiveKeys
 
     public bool MoveNext()
     {
+        ReadMeter.Spend();
         if (_merged is null) return MoveInTree();
         while (_merged.MoveNext())
         {
             _found = _merged.Current;
             if (_found is not null) return true;
-            SkippedVersions++;
+            Skip();
         }
 
         return false;
@@ -96,9 +98,15 @@ internal ref struct LiveKeys
 
     private KeyVersion? FindOld(KeyVersion? version)
     {
-        for (; version is not null && version.ModRevision > _revision; version = version.Older) SkippedVersions++;
-        if (version is { IsLive: false }) SkippedVersions++;
+        for (; version is not null && version.ModRevision > _revision; version = version.Older) Skip();
+        if (version is { IsLive: false }) Skip();
         return version;
+    }
+
+    private void Skip()
+    {
+        SkippedVersions++;
+        ReadMeter.Spend();
     }
 
     private readonly bool IsBeyond(byte[] key) =>

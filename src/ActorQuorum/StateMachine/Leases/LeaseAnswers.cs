@@ -1,4 +1,5 @@
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
 
@@ -51,6 +52,7 @@ internal static class LeaseAnswers
 
     public static EncodedAnswer EncodeIds(LeaseTable leases, MemoryBudget memory)
     {
+        ReadMeter.Spend(2L * leases.Count);
         long size = 0;
         foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));
         if (!KeyValueAnswer.TryAllocate(size, memory, out var payload)) return new(size, default);

@@ -18,14 +18,19 @@ internal static class EventAnswer
     /// <summary>Encodes an event as a field of a WatchResponse. A delete event carries only the key and the revision.</summary>
     public static byte[] Encode(KeyVersion change, KeyVersion? previous)
     {
-        var size = MessageSize(change, previous);
-        var field = new byte[WireWriter.LengthFieldSize(size)];
+        var field = GC.AllocateUninitializedArray<byte>((int)GetSize(change, previous));
+        Write(change, previous, field);
+        return field;
+    }
+
+    /// <summary>Like <see cref="Encode"/>, into <see cref="GetSize"/> bytes.</summary>
+    public static void Write(KeyVersion change, KeyVersion? previous, Span<byte> field)
+    {
         var writer = new WireWriter(field);
-        writer.Length(EventsField, (int)size);
+        writer.Length(EventsField, (int)MessageSize(change, previous));
         writer.Number(TypeField, GetEventType(change));
         KeyValueAnswer.Write(ref writer, KeyValueField, ToSlot(change), keysOnly: false);
         if (previous is not null) KeyValueAnswer.Write(ref writer, PreviousField, ToSlot(previous), keysOnly: false);
-        return field;
     }
 
     private static long MessageSize(KeyVersion change, KeyVersion? previous) =>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 
@@ -90,6 +91,7 @@ internal static class KeyValueAnswer
         var hasMore = selected < count && !fields.CountOnly;
         var size = GetTrailerSize(hasMore, count);
         var remaining = selected;
+        ReadMeter.Expect(selected);
 
         // Decoding a page from the index files twice would cost more than keeping it.
         var page = root.HasFiles && selected <= MaxPageKeys ? new List<KeyVersion>(selected) : null;
@@ -159,6 +161,7 @@ internal static class KeyValueAnswer
     public static bool TryAllocate(long sizeBytes, [NotNullWhen(true)] MemoryBudget? memory, out byte[] payload)
     {
         payload = [];
+        ReadMeter.SpendBytes(sizeBytes);
         if (memory is null || !memory.TryTakeAnswer(sizeBytes))
         {
             return false;

@@ -6,14 +6,11 @@ using ActorQuorum.StateMachine.Index;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// Estimates whether a request visits many keys or copies a lot of data. The scan stops at the first limit it reaches. Estimates can
+/// Estimates whether a transaction visits many keys or copies a lot of data. The scan stops at the first limit it reaches. Estimates can
 /// differ between nodes, so they must never change the result of a committed command.
 /// </summary>
 internal ref struct RequestCost
 {
-    public const int MaxCheapReadBytes = 256 << 10;
-    private const int MaxCheapReadKeys = 256;
-
     // A write within these limits takes a few milliseconds.
     private const int MaxCheapWriteBytes = 4 << 20;
     private const int MaxCheapWriteKeys = 4096;
@@ -53,20 +50,6 @@ internal ref struct RequestCost
         kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.LeaseGrant or CommandKind.Process or CommandKind.Append
         || (kind == CommandKind.Txn && TxnFields.Parse(request, out var txn) is null && txn.MaxPuts > 0 && !txn.HasConflict());
 
-    /// <summary>An invalid query is cheap, because it is refused at once.</summary>
-    public static bool IsExpensiveRead(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index, long revision)
-    {
-        using var reads = DiskReads.Forbid();
-        var cost = new RequestCost(index, revision, MaxCheapReadKeys, MaxCheapReadBytes);
-        return kind switch
-        {
-            CommandKind.Range => RangeFields.Read(request, out var range) is null && !IsPlainGet(range) && !cost.TryAdd(range),
-            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && !cost.TryAdd(txn.Body),
-            CommandKind.HashKV or CommandKind.Leases or CommandKind.LeaseKeys => true,
-            _ => false,
-        };
-    }
-
     /// <summary>Every explicit revision counts as old, because the transaction's own writes create a newer one.</summary>
     public static bool IsExpensiveWrite(TxnFields txn, IKeyReader index)
     {
@@ -91,9 +74,6 @@ internal ref struct RequestCost
     public static bool NeedsEstimate(ReadOnlyMemory<byte> command) =>
         Command.IsTxn(command) && Command.TryDecode(command, out _, out var request)
         && TxnFields.Parse(request, out var txn) is null && !txn.IsAlwaysCheap;
-
-    // The most common query needs no estimate, because the request limit also limits the size of a value.
-    private static bool IsPlainGet(in RangeFields range) => range.Interval.IsSingle && range.Revision <= 0;
 
     // Each TryAdd method adds to the cost, and returns false once a limit is exceeded.
     private bool TryAdd(TxnBody txn)

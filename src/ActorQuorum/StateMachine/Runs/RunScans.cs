@@ -1,3 +1,4 @@
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Runs;
@@ -13,7 +14,7 @@ internal static class RunScans
 
     public static IEnumerable<KeyVersion> ScanNewest(this RunSet runs, KeyRange keys)
     {
-        var maxDeleted = MaxUselessRows + (RowsPerCountedKey * runs.MaxCountedKeys);
+        var maxDeleted = GetMaxDeleted(runs);
         var from = keys.From;
         while (from is not null)
         {
@@ -30,6 +31,43 @@ internal static class RunScans
                 var isLive = head.IsLive && runs.FindRemoval(head, heads.Source, IKeyRun.Newest) is null;
                 deleted = isLive ? 0 : deleted + 1;
                 if (isLive) yield return head;
+            }
+
+            from = SkipDeleted(runs, key!, keys);
+        }
+    }
+
+    /// <summary>Lists the keys of a lease with their newest versions. Old runs still list the keys that have left it.</summary>
+    /// <param name="runs">The index.</param>
+    /// <param name="keys">The range.</param>
+    /// <param name="lease">The lease.</param>
+    /// <param name="isUnchecked">Such keys are not looked up. They have no version, and may have left the lease.</param>
+    public static IEnumerable<(byte[] Key, KeyVersion? Newest)> ScanLease(
+        this RunSet runs, KeyRange keys, long lease, Func<byte[], bool>? isUnchecked = null)
+    {
+        var maxDeleted = GetMaxDeleted(runs);
+        for (var from = keys.From; from is not null;)
+        {
+            var start = from;
+            using var listed = new SortedMerge<byte[]>(
+                runs.All.OfType<IKeyRun>().Select(run => run.LeaseKeys(lease, start)),
+                static (left, right) => left.AsSpan().SequenceCompareTo(right));
+            byte[]? key = null;
+            for (var deleted = 0L; deleted < maxDeleted;)
+            {
+                if (!listed.MoveNext() || keys.EndsBefore(listed.Current)) yield break;
+                if (key is not null && listed.Current.AsSpan().SequenceEqual(key)) continue;
+                key = listed.Current;
+                ReadMeter.Spend();
+                if (isUnchecked?.Invoke(key) == true)
+                {
+                    yield return (key, null);
+                    continue;
+                }
+
+                var newest = runs.FindLive(key);
+                deleted = newest is null ? deleted + 1 : 0;
+                if (newest?.Lease == lease) yield return (key, newest);
             }
 
             from = SkipDeleted(runs, key!, keys);
@@ -81,6 +119,8 @@ internal static class RunScans
         });
         return prefix;
     }
+
+    private static long GetMaxDeleted(RunSet runs) => MaxUselessRows + (RowsPerCountedKey * runs.MaxCountedKeys);
 
     private static int CountBelow(RunSet runs, byte[]? end) => end is null ? runs.NetKeys : runs.CountBelow(end);
 

@@ -215,7 +215,8 @@ internal sealed class RunSet
         All.Aggregate(default(StoredBytes), (sum, layer) => sum + layer.MeasureHistory(afterRevision));
 
     /// <summary>Lists the newest versions of the live keys in a range: those of one lease, or all if the lease is zero.</summary>
-    public IEnumerable<KeyVersion> ListLive(KeyRange keys, long lease) => lease == 0 ? this.ScanNewest(keys) : ListLeaseKeys(keys, lease);
+    public IEnumerable<KeyVersion> ListLive(KeyRange keys, long lease) =>
+        lease == 0 ? this.ScanNewest(keys) : this.ScanLease(keys, lease).Select(found => found.Newest!);
 
     private IEnumerable<KeyVersion> FindAllIn(int at, byte[] key, long revision)
     {
@@ -228,19 +229,6 @@ internal sealed class RunSet
         var run = (IKeyRun)All[at];
         if (run.Find(key, revision)?.ModRevision != revision) return [];
         return run.Versions(key, revision).TakeWhile(version => version.ModRevision == revision && version.HasKey(key));
-    }
-
-    private IEnumerable<KeyVersion> ListLeaseKeys(KeyRange keys, long lease)
-    {
-        var attached = All.OfType<IKeyRun>().Select(run => run.LeaseKeys(lease, keys.From));
-        byte[]? previous = null;
-        foreach (var key in SortedMerge.Read(attached, static (left, right) => left.AsSpan().SequenceCompareTo(right)))
-        {
-            if (keys.EndsBefore(key)) yield break;
-            if (previous is not null && key.AsSpan().SequenceEqual(previous)) continue;
-            previous = key;
-            if (FindLive(key) is { } newest && newest.Lease == lease) yield return newest;
-        }
     }
 
     /// <summary>The changes of a removal leave out <see cref="KeyChange.History"/>, because its spans have the sums.</summary>

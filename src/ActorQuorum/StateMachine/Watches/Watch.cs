@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 
 namespace ActorQuorum.StateMachine.Watches;
@@ -18,6 +19,9 @@ internal enum WatchState
     Closed,
 }
 
+/// <summary>The limits of <see cref="Watch.Read"/>.</summary>
+internal readonly record struct WatchLimits(int MaxChanges, long MaxBytes, int MaxListed = int.MaxValue);
+
 /// <summary>
 /// Reads the changes to a range of keys. A watch stores only the next revision and buffers nothing, so a slow reader costs no memory.
 /// A single consumer reads until the watch is up to date, calls <see cref="TryWait"/>, and reads again when <see cref="OnReady"/> fires.
@@ -26,8 +30,8 @@ internal sealed class Watch : IDisposable
 {
     private const int MaxVersionsPerRead = 64 << 10;
 
-    /// <summary>A longer read of the index files leaves the shared thread, even if they are cached.</summary>
-    private const int MaxCheapChanges = 2048;
+    /// <summary>A change from the index files needs a search in each run.</summary>
+    private const int StepsPerStoredChange = 8;
 
     /// <summary>The memory for a change from an index file and for its predecessor, besides their keys.</summary>
     private const int LoadedChangeBytes = 400;
@@ -62,6 +66,8 @@ internal sealed class Watch : IDisposable
 
     internal int IndexInGroup { get; set; }
 
+    private bool IsCopy { get; init; }
+
     /// <summary>
     /// Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones. A revision is never split,
     /// so the result can exceed <paramref name="maxChanges"/> and <paramref name="maxBytes"/>. The list does not grow beyond
@@ -69,8 +75,7 @@ internal sealed class Watch : IDisposable
     /// </summary>
     public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed = int.MaxValue)
     {
-        if (_hub.IsStopped || Group is null) return WatchState.Closed;
-        if (_wasCompacted) return WatchState.Compacted;
+        if (FindEnd() is { } end) return end;
         var (source, start, initialCount) = (_hub.Source, Next, changes.Count);
         var history = source.History;
         using var reader = new ChangeReader(source, start, Options, _hub.Published);
@@ -80,7 +85,7 @@ internal sealed class Watch : IDisposable
         var (revision, latest, versions, sizeBytes, loadedBytes) = (start - 1, reader.Latest, 0, 0L, 0L);
         while (source.Kept.For(Options.Keys) <= start && reader.MoveNext())
         {
-            if (reader.Revision > revision || (changes.Count == maxListed && reader.ReadsFiles))
+            if (reader.Revision > revision || changes.Count == maxListed)
             {
                 if (changes.Count - initialCount >= maxChanges || sizeBytes >= maxBytes || versions >= MaxVersionsPerRead)
                 {
@@ -91,12 +96,12 @@ internal sealed class Watch : IDisposable
                 revision = reader.Revision;
             }
 
-            if (++versions > MaxCheapChanges && reader.ReadsFiles && DiskReads.AreForbidden) throw DiskReads.NotCached();
-            if (changes.Count == maxListed) continue;
+            versions++;
             var last = reader.Load(out var first);
             foreach (var version in (ReadOnlySpan<KeyVersion?>)[first, last])
             {
                 if (version is null || changes.Count == maxListed) continue;
+                ReadMeter.Spend(reader.ReadsFiles ? StepsPerStoredChange : 1);
                 changes.Add(version);
                 sizeBytes += version.Key.Length + version.ValueLength;
                 if (reader.ReadsFiles && (loadedBytes += LoadedChangeBytes + (2L * version.Key.Length)) > _hub.MaxLoadedBytes)
@@ -115,20 +120,35 @@ internal sealed class Watch : IDisposable
         return latest < reader.Latest || (reader.ReadsFiles && latest < history.Revision) ? WatchState.Behind : WatchState.UpToDate;
     }
 
-    /// <summary>Like <see cref="Read"/> into an empty list, but it waits for index files on another thread.</summary>
-    /// <exception cref="QuorumException">An index file is damaged, or a revision does not fit into memory.</exception>
-    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed = int.MaxValue)
+    /// <summary>Like <see cref="Read"/> into an empty list. Returns null if the read is long, or needs the disk.</summary>
+    public WatchState? TryReadAtOnce(List<KeyVersion> changes, in WatchLimits limits)
     {
         try
         {
             using var reads = DiskReads.Forbid();
-            return new(Read(changes, maxChanges, maxBytes, maxListed));
+            using var meter = ReadMeter.BeginShared();
+            return Read(changes, limits.MaxChanges, limits.MaxBytes, limits.MaxListed);
         }
-        catch (ValueUnavailableException)
+        catch (Exception failure) when (failure is ValueUnavailableException or LongReadException)
         {
-            return new(ReadFromDiskAsync(changes, maxChanges, maxBytes, maxListed));
+            changes.Clear();
+            return null;
         }
     }
+
+    /// <summary>Like <see cref="Read"/> into an empty list, but a long read continues on another thread.</summary>
+    /// <exception cref="QuorumException">An index file is damaged, or a revision does not fit into memory.</exception>
+    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, in WatchLimits limits, ReadTurn turn) =>
+        TryReadAtOnce(changes, limits) is { } state ? new(state) : new(ReadOnThreadAsync(changes, limits, turn));
+
+    /// <summary>Returns a cursor with the same options and position. It needs no disposal, and cannot wait.</summary>
+    public Watch Copy() => new(_hub, Options, from: 0, now: Next - 1) { OnReady = static () => { }, IsCopy = true };
+
+    /// <summary>Returns why the watch cannot continue, if that is known without reading.</summary>
+    public WatchState? FindEnd() =>
+        _hub.IsStopped || (Group is null && !IsCopy) ? WatchState.Closed
+        : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.Contains(_from) ? WatchState.Compacted
+        : null;
 
     /// <summary>Enumerates the changes of one revision without collecting them. It can wait for index files.</summary>
     /// <exception cref="ValueUnavailableException">The revision has been compacted, so changes may be missing.</exception>
@@ -140,6 +160,7 @@ internal sealed class Watch : IDisposable
         while (reader.MoveNext() && reader.Revision == revision)
         {
             var last = reader.Load(out var first);
+            if (last is not null) ReadMeter.Spend(reader.ReadsFiles ? StepsPerStoredChange : 1);
             if (first is not null) yield return first;
             if (last is not null) yield return last;
         }
@@ -165,14 +186,17 @@ internal sealed class Watch : IDisposable
         $"the changes of revision {revision} do not fit into this member's memory; read the keys again and watch from there, "
         + "and delete fewer keys at a time");
 
-    private async Task<WatchState> ReadFromDiskAsync(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed)
+    private async Task<WatchState> ReadOnThreadAsync(List<KeyVersion> changes, WatchLimits limits, ReadTurn turn)
     {
-        try
+        WatchState ReadAgain(Watch watch)
         {
             changes.Clear();
-            return await _hub.Reader
-                .RunOnThreadAsync(this, watch => watch.Read(changes, maxChanges, maxBytes, maxListed), CancellationToken.None)
-                .ConfigureAwait(false);
+            return watch.Read(changes, limits.MaxChanges, limits.MaxBytes, limits.MaxListed);
+        }
+
+        try
+        {
+            return await _hub.Reader.RunOnThreadAsync(this, ReadAgain, turn).ConfigureAwait(false);
         }
         catch (ValueUnavailableException)
         {

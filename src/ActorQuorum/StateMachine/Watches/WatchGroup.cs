@@ -69,20 +69,21 @@ internal sealed class WatchGroups
         lookupKey = keys.IsPrefix ? new(keys.Start, default) : keys;
         return keys.IsSingle ? _byKey : lookupKey.IsSingle ? _byPrefix : _byRange;
     }
+}
 
-    private sealed class IntervalEquality : IEqualityComparer<KeyInterval>
+/// <summary>Compares the bytes of intervals.</summary>
+internal sealed class IntervalEquality : IEqualityComparer<KeyInterval>
+{
+    public static readonly IntervalEquality Instance = new();
+
+    public bool Equals(KeyInterval x, KeyInterval y) =>
+        x.Start.Span.SequenceEqual(y.Start.Span) && x.RangeEnd.Span.SequenceEqual(y.RangeEnd.Span);
+
+    public int GetHashCode([DisallowNull] KeyInterval keys)
     {
-        public static readonly IntervalEquality Instance = new();
-
-        public bool Equals(KeyInterval x, KeyInterval y) =>
-            x.Start.Span.SequenceEqual(y.Start.Span) && x.RangeEnd.Span.SequenceEqual(y.RangeEnd.Span);
-
-        public int GetHashCode([DisallowNull] KeyInterval keys)
-        {
-            var hash = default(HashCode);
-            hash.AddBytes(keys.Start.Span);
-            hash.AddBytes(keys.RangeEnd.Span);
-            return hash.ToHashCode();
-        }
+        var hash = default(HashCode);
+        hash.AddBytes(keys.Start.Span);
+        hash.AddBytes(keys.RangeEnd.Span);
+        return hash.ToHashCode();
     }
 }

@@ -53,6 +53,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>The budget for those values while they are loaded.</summary>
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
+    public WatchHolds Holds { get; } = new();
+
     public WatchSource Source => _source;
 
     /// <summary>The keys of the published state. A watch that is behind searches them.</summary>
@@ -87,7 +89,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     {
         if (Count == 0) return revision;
         var recent = _source.History.FindRecent(RetainedBytes);
-        return isExact ? Math.Max(recent, FindReadByAll()) : recent;
+        return Math.Min(Holds.Oldest, isExact ? Math.Max(recent, FindReadByAll()) : recent);
     }
 
     /// <summary>Returns a revision that all watches have read, or zero if that is not known at once.</summary>

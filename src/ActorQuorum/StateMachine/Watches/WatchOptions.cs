@@ -15,4 +15,10 @@ internal sealed record WatchOptions(KeyInterval Keys)
     public bool Includes(KeyVersion change) => Accepts(change) && Keys.Contains(change.Key);
 
     public bool Accepts(KeyVersion change) => !(change.IsLive ? SkipsPuts : SkipsDeletes);
+
+    public bool Equals(WatchOptions? other) =>
+        other is not null && IntervalEquality.Instance.Equals(Keys, other.Keys)
+        && (SkipsPuts, SkipsDeletes, SkipsPrevious) == (other.SkipsPuts, other.SkipsDeletes, other.SkipsPrevious);
+
+    public override int GetHashCode() => IntervalEquality.Instance.GetHashCode(Keys);
 }

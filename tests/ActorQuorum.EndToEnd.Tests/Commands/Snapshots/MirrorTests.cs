@@ -5,6 +5,23 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 
 public sealed class MirrorTests
 {
+    [Fact]
+    public async Task Two_clusters_with_one_id_are_told_apart_and_keep_their_direction()
+    {
+        await using var source = new RealCluster(1);
+        await using var target = new RealCluster(1);
+        await Task.WhenAll(source.StartAsync(), target.StartAsync());
+        await source.Nodes[0].WriteAsync("key", "1");
+        Task<CliProcess> MirrorAsync(RealCluster from, RealCluster to) => CliProcess.RunAsync(
+            "mirror", "--from", from.Endpoints, "--to", to.Endpoints, "--state", Path.Combine(source.Folder, "state"), "--finish");
+
+        (await MirrorAsync(target, target)).Errors.ShouldContain("are the same cluster");
+        (await MirrorAsync(source, target)).Output.ShouldContain("Verified");
+        (await MirrorAsync(target, source)).Errors.ShouldContain("in this direction");
+
+        (await target.Nodes[0].ReadAsync("key")).ShouldBe("1");
+    }
+
     [SkippableTheory]
     [InlineData(true)]
     [InlineData(false)]

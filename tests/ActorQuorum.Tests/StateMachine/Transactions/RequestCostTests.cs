@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
@@ -14,7 +15,7 @@ public sealed class RequestCostTests
     public RequestCostTests()
     {
         for (var i = 0; i < KeyCount; i++) _store.Apply(1, Command.Encode(CommandKind.Put, Put($"k{i:0000}").RequestPut));
-        _store.Apply(1, Command.Encode(CommandKind.Put, Put("large", new string('x', RequestCost.MaxCheapReadBytes)).RequestPut));
+        _store.Apply(1, Command.Encode(CommandKind.Put, Put("large", new string('x', 300_000)).RequestPut));
     }
 
     [Theory]
@@ -24,7 +25,7 @@ public sealed class RequestCostTests
     [InlineData("""{ "limit": 10, "sort_target": "MOD" }""", true)]
     [InlineData("""{ "limit": 10, "revision": 2 }""", true)]
     public void A_range_over_many_keys_is_cheap_only_if_it_can_stop_early(string options, bool isExpensive) =>
-        _store.View.IsExpensive(ReadAllKeys(options)).ShouldBe(isExpensive);
+        IsExpensive(ReadAllKeys(options)).ShouldBe(isExpensive);
 
     [Fact]
     public void All_parts_of_a_transaction_count_together()
@@ -32,7 +33,7 @@ public sealed class RequestCostTests
         var twoHundredKeys = Get("k0000", "k0200");
 
         IsExpensive(Do(twoHundredKeys)).ShouldBeFalse();
-        IsExpensive(Do(twoHundredKeys, Else(twoHundredKeys))).ShouldBeTrue();
+        IsExpensive(Do(twoHundredKeys, twoHundredKeys, twoHundredKeys)).ShouldBeTrue();
         IsExpensive(Txn([Version("k", Compare.Types.CompareResult.Equal, 1, "l")], [])).ShouldBeTrue();
     }
 
@@ -98,5 +99,7 @@ public sealed class RequestCostTests
         return Command.Encode(CommandKind.Range, range);
     }
 
-    private bool IsExpensive(TxnRequest txn) => _store.View.IsExpensive(Command.Encode(CommandKind.Txn, txn));
+    private bool IsExpensive(TxnRequest txn) => IsExpensive(Command.Encode(CommandKind.Txn, txn));
+
+    private bool IsExpensive(ReadOnlyMemory<byte> query) => ValueReader.TryAtOnce(_store.View, view => view.Query(query), out _) is null;
 }

@@ -1,0 +1,88 @@
+namespace ActorQuorum.Core.Raft;
+
+/// <summary>The time that a member took to store an entry, and the time that a quorum of the others took.</summary>
+internal readonly record struct SlowWrite(TimeSpan Own, TimeSpan Quorum);
+
+/// <summary>
+/// Compares a leader's disk with those of its followers (docs/internals/protocols.md, "A slow leader"). This is not part of the Raft paper.
+/// </summary>
+/// <remarks>
+/// Followers can commit an entry without their leader (dissertation §10.2.1), but the leader applies it only once its own copy is
+/// durable. Clients wait for that difference. If all disks are slow, there is none, and another leader would not help. One write at a
+/// time is timed.
+/// </remarks>
+internal sealed class DiskPace
+{
+    /// <summary>A write is late only if it ends this long after its commit.</summary>
+    private static readonly TimeSpan s_minLag = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>A write is late only if it takes this many times as long as the quorum's.</summary>
+    private const int MinRatio = 4;
+
+    /// <summary>A leader hands over once consecutive late writes have kept their clients waiting for this long.</summary>
+    private static readonly TimeSpan s_maxTotalLag = TimeSpan.FromSeconds(3);
+
+    /// <summary>A slow disk has recovered if it completes a fast write this long after its last slow one.</summary>
+    private static readonly TimeSpan s_recoveryTime = TimeSpan.FromSeconds(10);
+
+    private TimedWrite? _timed;
+    private TimeSpan _totalLag;
+    private TimeSpan _lastSlowAt;
+
+    /// <summary>The write that showed this disk to be slow. It is null again once the disk has recovered, in any role.</summary>
+    public SlowWrite? Slow { get; private set; }
+
+    public void OnWriteBegun(long sequence, long lastIndex, TimeSpan now) => _timed ??= new(sequence, lastIndex, now, null);
+
+    /// <summary>Call this only on a leader. A follower that catches up writes entries long after their commit.</summary>
+    public void OnCommitted(long index, TimeSpan now)
+    {
+        if (_timed is { CommittedAt: null } write && write.LastIndex <= index) _timed = write with { CommittedAt = now };
+    }
+
+    public void OnDurable(long sequence, TimeSpan now)
+    {
+        if (_timed is not { } write || write.Sequence > sequence) return;
+        _timed = null;
+        _totalLag = write.IsLate(now) ? _totalLag + write.GetLag(now) : TimeSpan.Zero;
+        if (_totalLag >= s_maxTotalLag) Blame(write, now);
+        if (Slow is not { } slow) return;
+        var own = now - write.BegunAt;
+        if (own >= s_minLag && own >= slow.Quorum * MinRatio) _lastSlowAt = now;
+        else if (now - _lastSlowAt >= s_recoveryTime) Slow = null;
+    }
+
+    /// <summary>Forgets the measurements, because they include a pause of the whole process, or belong to an earlier term.</summary>
+    public void Restart()
+    {
+        _timed = null;
+        _totalLag = TimeSpan.Zero;
+    }
+
+    /// <summary>Returns true if the disk has held up this leader's clients for too long.</summary>
+    public bool CheckLeader(TimeSpan now)
+    {
+        if (_timed is { } write && write.IsLate(now) && _totalLag + write.GetLag(now) >= s_maxTotalLag)
+        {
+            Blame(write, now);
+            return true;
+        }
+
+        return _totalLag >= s_maxTotalLag;
+    }
+
+    private void Blame(TimedWrite write, TimeSpan now)
+    {
+        Slow ??= new(now - write.BegunAt, write.QuorumTime);
+        _lastSlowAt = now;
+    }
+
+    private readonly record struct TimedWrite(long Sequence, long LastIndex, TimeSpan BegunAt, TimeSpan? CommittedAt)
+    {
+        public TimeSpan QuorumTime => (CommittedAt ?? BegunAt) - BegunAt;
+
+        public TimeSpan GetLag(TimeSpan now) => now - (CommittedAt ?? now);
+
+        public bool IsLate(TimeSpan now) => GetLag(now) >= s_minLag && now - BegunAt >= QuorumTime * MinRatio;
+    }
+}

@@ -1,0 +1,82 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Etcd.Auth;
+using ActorQuorum.Server.Etcd.Wire;
+using ActorQuorum.Server.Solo.Wire;
+using ActorQuorum.StateMachine.Appends;
+using Google.Protobuf;
+
+namespace ActorQuorum.Server.Records;
+
+/// <summary>A request that the audit log records, whatever its outcome.</summary>
+/// <param name="Action">A published name, such as <c>user-add</c>.</param>
+/// <param name="Subject">What the action concerns. It never has a value or a password.</param>
+internal sealed record AuditEvent(string Action, string Subject)
+{
+    /// <summary>Returns null if the request is recorded only when it is denied.</summary>
+    public static AuditEvent? Of(object? request, string method) => request switch
+    {
+        null or byte[] => null,
+        AuthEnableRequest => new("auth-enable", "authentication"),
+        AuthDisableRequest => new("auth-disable", "authentication"),
+        AuthUserAddRequest add => new("user-add", User(add.Name)),
+        AuthUserDeleteRequest delete => new("user-delete", User(delete.Name)),
+        AuthUserChangePasswordRequest change => new("user-passwd", User(change.Name)),
+        AuthUserGrantRoleRequest grant => new("user-grant-role", $"{User(grant.User)}, {Role(grant.Role)}"),
+        AuthUserRevokeRoleRequest revoke => new("user-revoke-role", $"{User(revoke.Name)}, {Role(revoke.Role)}"),
+        AuthRoleAddRequest add => new("role-add", Role(add.Name)),
+        AuthRoleDeleteRequest delete => new("role-delete", Role(delete.Role)),
+        AuthRoleGrantPermissionRequest grant => new("role-grant-permission", $"{Role(grant.Name)}{Describe(grant.Perm)}"),
+        AuthRoleRevokePermissionRequest revoke =>
+            new("role-revoke-permission", $"{Role(revoke.Role)}, {Keys(revoke.Key, revoke.RangeEnd)}"),
+        MemberAddRequest add => new("member-add", (add.IsLearner ? "learner " : "") + List(add.PeerURLs.Concat(ListOthers(add)))),
+        MemberRemoveRequest remove => new("member-remove", Members(remove.Others.Prepend(remove.ID))),
+        MemberPromoteRequest promote => new("member-promote", Members(promote.Others.Prepend(promote.ID))),
+        MemberUpdateRequest update => new("member-update", $"{Members([update.ID])}, {List(update.PeerURLs)}"),
+        MoveLeaderRequest move => new("move-leader", Members([move.TargetID])),
+        SoloRequest solo => new(method.EndsWith("/Reset", StringComparison.Ordinal) ? "reset" : "solo", Members([solo.MemberId])),
+        AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Activate } alarm => new("alarm-raise", Describe(alarm)),
+        AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Deactivate } alarm => new("alarm-disarm", Describe(alarm)),
+        GiveUpRequest { All: true } => new("give-up", "all lost keys"),
+        GiveUpRequest { Keys.Count: > 0 } giveUp => new("give-up", $"lost keys {List(giveUp.Keys)}"),
+        SnapshotRequest => new("backup", "all data"),
+        JournalRequest journal => OfJournal(journal.Batch.Memory, method),
+        _ => null,
+    };
+
+    private static AuditEvent? OfJournal(ReadOnlyMemory<byte> request, string method) => method.AsSpan(method.LastIndexOf('/') + 1) switch
+    {
+        nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: IdErasure erasure } change =>
+            new("journal-erase", $"journal {LogText.Quote(change.Keys.Prefix)}, {Describe(erasure.Id)}"),
+        nameof(CommandKind.PurgeJournal) when JournalPurge.Read(request) is { Revision: 0 } =>
+            new("journal-purge", LogText.DescribeKeys(CommandKind.PurgeJournal, request)),
+        nameof(CommandKind.MapJournal) => new("journal-map", LogText.DescribeKeys(CommandKind.MapJournal, request)),
+        _ => null,
+    };
+
+    private static string User(string name) => $"user {LogText.Quote(name)}";
+
+    private static string Role(string name) => $"role {LogText.Quote(name)}";
+
+    private static string Keys(ByteString key, ByteString rangeEnd) => LogText.Quote(new KeyInterval(key.Memory, rangeEnd.Memory));
+
+    private static string Members(IEnumerable<ulong> ids) => $"member {string.Join(", ", Shorten(ids.Select(id => $"{id:x}")))}";
+
+    private static string List(IEnumerable<string> names) => string.Join(", ", Shorten(names.Select(LogText.Quote)));
+
+    private static IEnumerable<string> Shorten(IEnumerable<string> items)
+    {
+        const int MaxItems = 16;
+        return items.Take(MaxItems + 1).Select((item, at) => at < MaxItems ? item : "and more");
+    }
+
+    private static IEnumerable<string> ListOthers(MemberAddRequest add) => add.Others.Select(other => other.PeerURL);
+
+    private static string Describe(Permission? permission) =>
+        permission is null ? "" : $", {permission.PermType} {Keys(permission.Key, permission.RangeEnd)}";
+
+    private static string Describe(AlarmRequest alarm) => $"{alarm.Alarm} of {Members([alarm.MemberID])}";
+
+    private static string Describe(KeyName id) =>
+        id.Text is { } text ? $"id {LogText.Quote(text)}" : $"id with the SHA-256 {Convert.ToHexStringLower(id.Span[1..])}";
+}

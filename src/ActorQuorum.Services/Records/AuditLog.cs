@@ -1,0 +1,71 @@
+using System.Net;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Calls;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Server.Records;
+
+/// <summary>
+/// Records who has changed users, roles or members, taken a backup or erased data, and who was refused (docs/operate/logs.md, "Who did
+/// what"). Each success gets its own line. Failures can come in floods, so they are summed up.
+/// </summary>
+internal sealed class AuditLog : IDisposable
+{
+    private const int MaxKindsPerMinute = 100;
+
+    private readonly ILogger _log;
+    private readonly FloodSummary _failures;
+
+    public AuditLog(ILogger log, TimeProvider time)
+    {
+        _log = log;
+        _failures = new(time, MaxKindsPerMinute, (kind, count) => log.LogWarning("{Count} more in the last minute: {Kind}", count, kind));
+    }
+
+    /// <summary>
+    /// Whether a status says that the caller may not do something. An expired token is left out, because clients then just log in again.
+    /// </summary>
+    public static bool IsDenial(StatusCode code, string detail) =>
+        code == StatusCode.PermissionDenied || detail is EtcdErrors.Denied or EtcdErrors.NoUser;
+
+    public void OnSuccess(AuditEvent action, ClientCall call, string outcome = "done") =>
+        Write(LogLevel.Information, action, outcome, GetUser(call), call.Client);
+
+    /// <summary>Records a failed call, if it was a login, was denied, or is always recorded.</summary>
+    /// <param name="request">The message, or null if it is a stream or was not parsed.</param>
+    /// <param name="call">The call.</param>
+    /// <param name="status">The error.</param>
+    public void OnFailure(object? request, ClientCall call, Status status)
+    {
+        if (request is AuthenticateRequest login && status.Detail == EtcdErrors.LoginFailed)
+            OnFailure(new("login", $"user {LogText.Quote(login.Name)}"), "wrong user or password", login.Name, call.Client);
+        else if (AuditEvent.Of(request, call.Method) is { } action)
+            OnFailure(action, $"failed with {LogText.Quote(status.Detail)}", GetUser(call), call.Client);
+        else if (IsDenial(status.StatusCode, status.Detail))
+            OnDenied(call.Method, call.Trace.Keys ?? LogText.DescribeKeys(call.Trace.Command), GetUser(call), call.Client);
+    }
+
+    public void OnDenied(string method, string keys, string? user, IPEndPoint? client) =>
+        OnFailure(new("access", $"{LogText.OfMethod(method)} {keys}".TrimEnd()), "denied", user, client);
+
+    /// <summary>Records a token or a certificate that names no user.</summary>
+    public void OnUnknownUser(string user, string proof, IPEndPoint? client) =>
+        OnFailure(new("login", $"user {LogText.Quote(user)}"), $"its {proof} is for a user who does not exist", user, client);
+
+    public void Dispose() => _failures.Dispose();
+
+    /// <summary>A certificate names its owner even while authentication is off.</summary>
+    private static string? GetUser(ClientCall call) => call.Trace.User ?? call.Certificate?.Name;
+
+    private void OnFailure(AuditEvent action, string outcome, string? user, IPEndPoint? client)
+    {
+        if (!_log.IsEnabled(LogLevel.Warning)) return;
+        var kind = $"{action.Action}: {outcome} (user \"{LogText.Escape(user)}\", from {LogText.HostOf(client)})";
+        if (_failures.Admits(kind)) Write(LogLevel.Warning, action, outcome, user, client);
+    }
+
+    private void Write(LogLevel level, AuditEvent action, string outcome, string? user, IPEndPoint? client) => _log.Log(
+        level, "{Action} {Subject}: {Outcome} (user \"{User}\", from {Client})",
+        action.Action, action.Subject, outcome, LogText.Escape(user), LogText.Of(client));
+}

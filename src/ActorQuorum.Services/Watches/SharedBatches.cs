@@ -1,0 +1,155 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Turns;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Watches;
+
+namespace ActorQuorum.Server.Watches;
+
+/// <summary>
+/// Reads and encodes a batch of events once for all watches that have the same range, options and position. It serves the batches that
+/// are too long for a shared thread: large revisions, and history. A batch stays for a moment, for the watches that come a little later.
+/// </summary>
+internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider time) : IDisposable
+{
+    private const int MaxIdle = 32;
+    private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Key, Entry> _entries = [];
+
+    /// <summary>The entries without users, oldest first.</summary>
+    private readonly List<Entry> _idle = [];
+
+    private ITimer? _timer;
+    private long _readCount;
+
+    /// <summary>The number of batches that were read.</summary>
+    public long ReadCount => Interlocked.Read(ref _readCount);
+
+    /// <summary>Returns the watch's next batch, without moving the watch. Dispose the result once the batch is sent.</summary>
+    /// <param name="hub">The store of the watch.</param>
+    /// <param name="watch">The watch.</param>
+    /// <param name="isJson">Whether its stream uses the JSON gateway.</param>
+    /// <param name="turn">How a new read waits. It cannot be cancelled, because others may have joined it.</param>
+    public Use Join(WatchHub hub, StreamWatch watch, bool isJson, ReadTurn turn)
+    {
+        var key = new Key(hub, watch.Changes.Next, watch.Changes.Options, watch.WantsFragments, isJson);
+        Entry? entry;
+        lock (_gate)
+        {
+            if (_entries.TryGetValue(key, out entry))
+            {
+                if (entry.Users++ == 0) _idle.Remove(entry);
+                return new(this, entry);
+            }
+
+            // The second user is the read itself.
+            _entries[key] = entry = new(key) { Users = 2 };
+        }
+
+        _ = ReadAsync(entry, watch.Copy(), turn with { CancellationToken = CancellationToken.None });
+        return new(this, entry);
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _timer?.Dispose();
+        DropIdle(TimeSpan.Zero);
+    }
+
+    private async Task ReadAsync(Entry entry, StreamWatch origin, ReadTurn turn)
+    {
+        EncodedBatch? Read(StreamWatch watch) =>
+            Volatile.Read(ref entry.Users) == 1 ? null : EncodedBatch.TryRead(watch.Copy(), entry.Key.IsJson, options);
+
+        try
+        {
+            Interlocked.Increment(ref _readCount);
+            var reader = entry.Key.Hub.Reader;
+            var batch = await reader.RunOnThreadAsync(origin, Read, turn);
+            if (batch is null && DropIdle(TimeSpan.Zero)) batch = await reader.RunOnThreadAsync(origin, Read, turn);
+            entry.Batch.SetResult(batch);
+        }
+        catch (ValueUnavailableException)
+        {
+            // A compaction, a merge or damage. Each watch finds out for itself.
+            entry.Batch.SetResult(null);
+        }
+#pragma warning disable CA1031 // The watches get the exception.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            entry.Batch.SetException(failure);
+        }
+
+        // A watch that asks again must not get a batch that takes it nowhere.
+        if (entry.Result is not { State: WatchState.Behind or WatchState.UpToDate } read || read.Next == entry.Key.Next)
+        {
+            lock (_gate) Unlist(entry);
+        }
+
+        Leave(entry);
+    }
+
+    private void Leave(Entry entry)
+    {
+        lock (_gate)
+        {
+            if (--entry.Users > 0) return;
+            entry.IdleSince = time.GetTimestamp();
+            _idle.Add(entry);
+            if (_entries.GetValueOrDefault(entry.Key) != entry) Drop(entry);
+            else if (_idle.Count > MaxIdle) Drop(_idle[0]);
+            if (_idle.Count != 1) return;
+            _timer ??= time.CreateTimer(_ => DropIdle(s_idleTime), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timer.Change(s_idleTime, Timeout.InfiniteTimeSpan);
+        }
+    }
+
+    /// <summary>Returns true if it has freed a batch.</summary>
+    private bool DropIdle(TimeSpan minAge)
+    {
+        lock (_gate)
+        {
+            var count = _idle.Count;
+            while (_idle.Count > 0 && time.GetElapsedTime(_idle[0].IdleSince) >= minAge) Drop(_idle[0]);
+            if (_idle.Count > 0) _timer!.Change(s_idleTime, Timeout.InfiniteTimeSpan);
+            return _idle.Count < count;
+        }
+    }
+
+    private void Drop(Entry entry)
+    {
+        _idle.Remove(entry);
+        Unlist(entry);
+        entry.Result?.Dispose();
+    }
+
+    private void Unlist(Entry entry)
+    {
+        if (_entries.GetValueOrDefault(entry.Key) == entry) _entries.Remove(entry.Key);
+    }
+
+    internal readonly struct Use(SharedBatches owner, Entry entry) : IDisposable
+    {
+        /// <summary>Null if the watch must read its events by itself.</summary>
+        public Task<EncodedBatch?> Batch => entry.Batch.Task;
+
+        public void Dispose() => owner.Leave(entry);
+    }
+
+    internal readonly record struct Key(WatchHub Hub, long Next, WatchOptions Options, bool WantsFragments, bool IsJson);
+
+    internal sealed class Entry(Key key)
+    {
+        public int Users;
+
+        public Key Key => key;
+
+        public TaskCompletionSource<EncodedBatch?> Batch { get; } = new(Scheduler.ContinueLater);
+
+        public EncodedBatch? Result => Batch.Task.IsCompletedSuccessfully ? Batch.Task.Result : null;
+
+        public long IdleSince { get; set; }
+    }
+}

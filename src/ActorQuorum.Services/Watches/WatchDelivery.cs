@@ -1,0 +1,114 @@
+using ActorQuorum.Platform.Turns;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Watches;
+
+namespace ActorQuorum.Server.Watches;
+
+/// <summary>Reads the next events of a stream's watches, and sends them (docs/internals/architecture.md, "Serving in turns").</summary>
+/// <remarks>
+/// A watch that keeps up reads its few changes at once. Any longer batch comes from <see cref="SharedBatches"/>. If that has no memory,
+/// the watch reads the batch by itself, and the <see cref="EventSender"/> loads a piece at a time.
+/// </remarks>
+internal sealed class WatchDelivery(
+    WatchHub hub, SharedBatches batches, EventSender sender, WatchOutput output, TimeProvider time, ReadTurn turn)
+{
+    private const int MaxRetainedChanges = 64;
+
+    private readonly List<KeyVersion> _changes = [];
+
+    /// <summary>Creates the header of a response with events up to a revision.</summary>
+    public required Func<long, AnswerHeader> Header { get; init; }
+
+    /// <inheritdoc cref="WatchStream.CheckUser"/>
+    public Action? CheckUser { get; init; }
+
+    /// <summary>Sends one batch, and returns the state of the watch after it.</summary>
+    public async ValueTask<WatchState> SendNextAsync(StreamWatch watch)
+    {
+        var next = watch.Changes.Next;
+        var isFarBehind = hub.Source.History.Revision - next > StreamWatch.MaxChanges;
+        try
+        {
+            var state = !isFarBehind && watch.TryReadAtOnce(_changes) is { } read
+                ? await SendListedAsync(watch, next, read)
+                : await SendLongAsync(watch, isFarBehind);
+            if (state != WatchState.UpToDate) return state;
+            watch.IsLive = true;
+            watch.Hold?.Dispose();
+            watch.Hold = null;
+            return state;
+        }
+        finally
+        {
+            ClearChanges();
+        }
+    }
+
+    private async ValueTask<WatchState> SendLongAsync(StreamWatch watch, bool isFarBehind)
+    {
+        var next = watch.Changes.Next;
+        if (watch.IsLive && !isFarBehind)
+        {
+            watch.IsLive = false;
+            watch.Hold = hub.Holds.Begin(next - 1, time);
+        }
+
+        // A watch that is far behind has many batches to read, so it leaves the first lane to short requests.
+        var ownTurn = turn with { Steps = isFarBehind ? ReadLanes.ShortSteps + 1 : 0 };
+        return watch.Changes.FindEnd() ?? await TrySendSharedAsync(watch, ownTurn)
+            ?? await SendListedAsync(watch, next, await watch.ReadBatchAsync(_changes, ownTurn));
+    }
+
+    /// <summary>Returns null if there is no shared batch.</summary>
+    private async ValueTask<WatchState?> TrySendSharedAsync(StreamWatch watch, ReadTurn ownTurn)
+    {
+        using var use = batches.Join(hub, watch, isJson: output.Gateway is not null, ownTurn);
+
+        // The events of the stream's other watches need not wait for this read.
+        if (!use.Batch.IsCompleted) await output.FlushAsync();
+        if (await use.Batch.WaitAsync(turn.CancellationToken) is not { } batch) return null;
+        if (watch.Changes.FindEnd() is { } end) return end;
+        CheckUser?.Invoke();
+        watch.Changes.Next = batch.Next;
+        for (var at = 0; at < batch.Responses.Count; at++)
+        {
+            watch.IsQuiet = false;
+            var head = new WatchAnswer(Header(batch.Next - 1), watch.Id) { IsFragment = at < batch.Responses.Count - 1 };
+            await output.SendAsync(head, batch.Responses[at]);
+        }
+
+        return batch.State;
+    }
+
+    /// <summary>Sends the changes that the watch has just read, beginning at the revision <paramref name="first"/>.</summary>
+    private async ValueTask<WatchState> SendListedAsync(StreamWatch watch, long first, WatchState state)
+    {
+        if (state is WatchState.Closed or WatchState.Compacted) return state;
+        CheckUser?.Invoke();
+        if (_changes.Count == 0) return state;
+
+        // The changes of a very large revision are read while they are sent, possibly from index files.
+        var sending = _changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendOnThreadAsync(watch);
+        if (await sending) return state;
+        watch.Changes.Next = first;
+        ClearChanges();
+        await sender.WaitForMemoryAsync();
+        return WatchState.Behind;
+    }
+
+    private ValueTask<bool> SendOnThreadAsync(StreamWatch watch) => new(hub.Reader.RunBlockingAsync(() => SendAsync(watch).AsTask()));
+
+    private ValueTask<bool> SendAsync(StreamWatch watch)
+    {
+        watch.IsQuiet = false;
+        return sender.SendAsync(watch, Header(watch.Changes.Next - 1), watch.GetEvents(_changes));
+    }
+
+    /// <summary>Drops the references to the versions that were read, so that they can be garbage collected.</summary>
+    private void ClearChanges()
+    {
+        _changes.Clear();
+        if (_changes.Capacity > MaxRetainedChanges) _changes.Capacity = 0;
+    }
+}

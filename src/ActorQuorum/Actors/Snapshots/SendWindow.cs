@@ -1,0 +1,43 @@
+using ActorQuorum.Platform;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>
+/// How many bytes of a snapshot may be unacknowledged. It is twice what the link delivers in its shortest round trip, so it fills a long
+/// link, and heartbeats wait behind it for about one round trip. One chunk at a time is timed.
+/// </summary>
+internal sealed class SendWindow
+{
+    /// <summary>A full window of this size delays heartbeats by 21 ms on a 100 Mbit/s link.</summary>
+    private const int MinBytes = 256 << 10;
+
+    private static readonly int s_maxBytes = (int)Math.Clamp(HeapAccount.Process.TotalBytes / 256, MinBytes, 2 << 20);
+
+    private (long End, long AcknowledgedBefore, TimeSpan SentAt)? _timed;
+    private TimeSpan _shortestTrip = TimeSpan.MaxValue;
+
+    public int SizeBytes { get; private set; } = MinBytes;
+
+    /// <summary>The largest size so far.</summary>
+    public int PeakBytes { get; private set; } = MinBytes;
+
+    public void OnSent(long end, long acknowledged, TimeSpan now) => _timed ??= (end, acknowledged, now);
+
+    public void OnAcknowledged(long offset, TimeSpan now)
+    {
+        if (_timed is not { } timed || offset < timed.End) return;
+        _timed = null;
+        var trip = now - timed.SentAt;
+        if (trip <= TimeSpan.Zero) return;
+        if (trip < _shortestTrip) _shortestTrip = trip;
+        SizeBytes = (int)Math.Clamp(2 * (offset - timed.AcknowledgedBefore) * (_shortestTrip / trip), MinBytes, s_maxBytes);
+        PeakBytes = Math.Max(PeakBytes, SizeBytes);
+    }
+
+    /// <summary>Begins again after a loss.</summary>
+    public void Reset()
+    {
+        _timed = null;
+        SizeBytes = MinBytes;
+    }
+}

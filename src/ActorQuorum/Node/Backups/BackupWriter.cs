@@ -1,0 +1,80 @@
+using System.Diagnostics;
+using ActorQuorum.Configuration;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>Writes an exported snapshot to the folder, and verifies it. It blocks its thread.</summary>
+/// <param name="folder">The folder.</param>
+/// <param name="options">The node's settings.</param>
+/// <param name="getFreeBytes">Measures the free space of a directory.</param>
+/// <param name="time">The node's clock.</param>
+internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time)
+{
+    private const int PieceBytes = 256 << 10;
+
+    /// <summary>A flush of the whole file at its end would hold up the log's flushes on the same disk.</summary>
+    private const int FlushBytes = 4 << 20;
+
+    /// <summary>Two directories whose free space differs by less count as being on one disk. That also finds volumes in one pool.</summary>
+    private const int SameDiskBytes = 16 << 20;
+
+    /// <param name="export">The snapshot.</param>
+    /// <param name="dataDisk">The account of the data's disk. Null if the data is in memory.</param>
+    /// <param name="cancellationToken">Ends the copy.</param>
+    /// <exception cref="IOException">The disk has no room, or the file cannot be written or verified.</exception>
+    /// <exception cref="QuorumException">The node cannot supply the rest of the snapshot.</exception>
+    public StoredBackup Write(SnapshotExport export, DiskGauge? dataDisk, CancellationToken cancellationToken)
+    {
+        var takenAt = time.GetUtcNow();
+        WholeFile.CreateDirectory(folder.Directory, isPrivate: true);
+        using var file = new WholeFile(folder.PartPath, folder.PartPath);
+        var sharesDisk = false;
+        var piece = new byte[PieceBytes];
+        var startedAt = Stopwatch.GetTimestamp();
+        for (var offset = 0L; offset < export.SizeBytes; offset += PieceBytes)
+        {
+            if (offset % FlushBytes == 0)
+            {
+                PlatformCalls.FlushData(file.Stream.SafeFileHandle, file.PartPath);
+                sharesDisk = sharesDisk || (dataDisk is not null && SharesDisk());
+                RequireRoom(export.SizeBytes, export.SizeBytes - offset, sharesDisk ? dataDisk : null);
+            }
+
+            var pause = TimeSpan.FromSeconds((double)offset / options.Snapshot.RateBytes) - Stopwatch.GetElapsedTime(startedAt);
+            if (pause > TimeSpan.Zero) cancellationToken.WaitHandle.WaitOne(pause);
+            cancellationToken.ThrowIfCancellationRequested();
+            file.Stream.Write(piece, 0, export.Read(offset, piece));
+        }
+
+        file.Close();
+        var backup = folder.Name(takenAt, Verify(file.PartPath));
+        file.CommitAs(backup.Path, replaces: true);
+        return backup;
+    }
+
+    /// <summary>Reads the whole file, checks its checksums and its hash, and returns its revision.</summary>
+    private static long Verify(string path)
+    {
+        using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
+        var revision = StateHead.Read(reader).Revision;
+        reader.Skip();
+        reader.Finish();
+        return revision;
+    }
+
+    private bool SharesDisk() => Math.Abs(getFreeBytes(folder.Directory) - getFreeBytes(options.DataDirectory)) < SameDiskBytes;
+
+    /// <summary>On the data's disk, the node keeps all room that its upkeep and its log need, and the store can still double.</summary>
+    private void RequireRoom(long sizeBytes, long unwrittenBytes, DiskGauge? dataDisk)
+    {
+        var keptBytes = dataDisk is null ? 0 : sizeBytes + dataDisk.KeptBytes + (2 * (options.Log.ReserveBytes + dataDisk.LogBytes));
+        var freeBytes = getFreeBytes(folder.Directory);
+        if (freeBytes - unwrittenBytes >= keptBytes) return;
+        var shared = dataDisk is null ? "" : $", and {keptBytes} must stay free for the data on the same disk";
+        throw new IOException($"{folder.Directory} has {freeBytes} bytes free, but the backup needs {unwrittenBytes}{shared}");
+    }
+}

@@ -1,0 +1,43 @@
+using System.Security.Cryptography.X509Certificates;
+
+namespace ActorQuorum.Platform.Certificates;
+
+/// <summary>Refuses some of the certificates that an authority has signed.</summary>
+/// <param name="section">The settings, for messages.</param>
+/// <param name="revoked">The revoked certificates, or null.</param>
+/// <param name="commonNames">The allowed common names.</param>
+/// <param name="hostNames">The allowed hosts. If there are neither hosts nor common names, all names are allowed.</param>
+internal sealed class CertificateRules(
+    string section, RevokedCertificates? revoked, IReadOnlyList<string> commonNames, IReadOnlyList<string> hostNames)
+{
+    private const string CommonNameId = "2.5.4.3";
+
+    /// <summary>Returns what is wrong with a list of allowed hosts, or null.</summary>
+    public static string? FindProblem(IEnumerable<string> hostNames) =>
+        hostNames.FirstOrDefault(host => Uri.CheckHostName(host) == UriHostNameType.Unknown) is { } wrong
+            ? $"has \"{wrong}\", which is neither a host name nor an IP address. Write each in full, without a port."
+            : null;
+
+    /// <summary>Returns why a certificate with a valid chain is refused, or null.</summary>
+    public string? Check(X509Certificate2 certificate, X509Chain? chain)
+    {
+        if (revoked is not null && ListPath(certificate, chain).FirstOrDefault(revoked.Contains) is { } listed)
+            return $"its certificate is revoked: {section}.revocation-list has the serial number {listed.SerialNumber}";
+        var isAllowed = (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
+        return isAllowed ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
+    }
+
+    private static IEnumerable<X509Certificate2> ListPath(X509Certificate2 certificate, X509Chain? chain) =>
+        (chain?.ChainElements.Select(element => element.Certificate) ?? []).Prepend(certificate);
+
+    /// <summary>A subject with several common names must have only allowed ones, because one of them becomes the user.</summary>
+    private bool HasAllowedName(X509Certificate2 certificate)
+    {
+        var names = certificate.SubjectName.EnumerateRelativeDistinguishedNames()
+            .Where(part => !part.HasMultipleElements && part.GetSingleElementType().Value == CommonNameId).ToList();
+        return names.Count > 0 && names.TrueForAll(part => commonNames.Contains(part.GetSingleElementValue()));
+    }
+
+    private bool HasAllowedHost(X509Certificate2 certificate) =>
+        hostNames.Any(host => certificate.MatchesHostname(host, allowWildcards: true, allowCommonName: false));
+}

@@ -1,0 +1,73 @@
+using System.Net.Security;
+using System.Security.Authentication;
+using System.Security.Cryptography;
+
+namespace ActorQuorum.Platform.Certificates;
+
+/// <summary>The versions of TLS and the cipher suites that a port accepts. A rule that the platform cannot enforce is an error.</summary>
+internal sealed class HandshakeRules
+{
+    /// <summary>Windows Server 2022 is the first Windows with TLS 1.3.</summary>
+    private const int WindowsBuildWithTls13 = 20348;
+
+    private static readonly TlsCipherSuite[] s_tls13Suites =
+        [TlsCipherSuite.TLS_AES_128_GCM_SHA256, TlsCipherSuite.TLS_AES_256_GCM_SHA384, TlsCipherSuite.TLS_CHACHA20_POLY1305_SHA256];
+
+    /// <param name="minVersion">1.2 or 1.3. Null or empty leaves the choice to the operating system.</param>
+    /// <param name="cipherSuites">The names from the IANA registry. None leave the choice to the operating system.</param>
+    /// <param name="fail">Creates the error from the key of a setting and its problem.</param>
+    public HandshakeRules(string? minVersion, IReadOnlyList<string> cipherSuites, Func<string, string, Exception> fail)
+    {
+        Protocols = ReadVersions(minVersion, problem => fail("min-version", problem));
+        if (cipherSuites.Count > 0) Suites = ReadSuites(cipherSuites, Protocols, problem => fail("cipher-suites", problem));
+    }
+
+    public SslProtocols Protocols { get; }
+
+    public CipherSuitesPolicy? Suites { get; }
+
+#pragma warning disable CA5398 // The operator has named the version.
+    private static SslProtocols ReadVersions(string? minVersion, Func<string, Exception> fail)
+    {
+        var hasTls13 = OperatingSystem.IsLinux() || OperatingSystem.IsWindowsVersionAtLeast(10, 0, WindowsBuildWithTls13);
+        return minVersion?.ToUpperInvariant() switch
+        {
+            null or "" => SslProtocols.None,
+            "1.2" or "TLS1.2" or "TLSV1.2" => hasTls13 ? SslProtocols.Tls12 | SslProtocols.Tls13 : SslProtocols.Tls12,
+            "1.3" or "TLS1.3" or "TLSV1.3" => hasTls13
+                ? SslProtocols.Tls13
+                : throw fail("cannot be enforced, because .NET serves TLS 1.3 only on Linux, Windows 11 and Windows Server 2022 or later."),
+            _ => throw fail($"must be 1.2 or 1.3, but is \"{minVersion}\"."),
+        };
+    }
+
+    /// <summary>As in etcd, a list of suites for TLS 1.2 leaves those of TLS 1.3 on.</summary>
+    private static CipherSuitesPolicy ReadSuites(IReadOnlyList<string> names, SslProtocols protocols, Func<string, Exception> fail)
+    {
+        if (!OperatingSystem.IsLinux())
+            throw fail("cannot be enforced here, only on Linux. Limit the suites in the system's TLS policy, and remove this setting.");
+        var suites = names.Select(name => FindSuite(name) ?? throw fail(
+            $"has \"{name}\", which is no cipher suite. Use IANA's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.")).ToList();
+        var namesTls13 = suites.Exists(suite => !suite.ToString().Contains("_WITH_", StringComparison.Ordinal));
+        if (!namesTls13 && protocols == SslProtocols.Tls13) throw fail("has only suites of TLS 1.2, which the lowest version excludes.");
+        try
+        {
+            return new(namesTls13 ? suites : [.. suites, .. s_tls13Suites]);
+        }
+        catch (Exception refused) when (refused is PlatformNotSupportedException or CryptographicException)
+        {
+            throw fail($"cannot be enforced by this machine's OpenSSL: {refused.Message}");
+        }
+    }
+#pragma warning restore CA5398
+
+    /// <summary>Go, and therefore etcd, also accepts the suites with ChaCha20 without their last word.</summary>
+    private static TlsCipherSuite? FindSuite(string name)
+    {
+        var full = name.EndsWith("_POLY1305", StringComparison.OrdinalIgnoreCase) ? $"{name}_SHA256" : name;
+        return full.StartsWith("TLS_", StringComparison.OrdinalIgnoreCase) && !full.Contains(',', StringComparison.Ordinal)
+            && Enum.TryParse<TlsCipherSuite>(full, ignoreCase: true, out var suite)
+                ? suite
+                : null;
+    }
+}

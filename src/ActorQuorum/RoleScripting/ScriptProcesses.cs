@@ -1,0 +1,43 @@
+using System.Diagnostics;
+using ActorQuorum.Platform.ChildProcesses;
+
+namespace ActorQuorum.RoleScripting;
+
+/// <summary>
+/// The processes of one run of a script, on Linux. They inherit a random value in their environment, which identifies them after their
+/// parent has exited.
+/// </summary>
+internal sealed class ScriptProcesses
+{
+    public const string Variable = "ACTORQUORUM_SCRIPT_ID";
+
+    // The time between SIGTERM and SIGKILL. It is short, because the next leader starts its script soon.
+    private static readonly TimeSpan s_grace = TimeSpan.FromMilliseconds(200);
+
+    public string Id { get; } = Guid.NewGuid().ToString("n");
+
+    /// <summary>Kills a running script and all its descendants.</summary>
+    /// <returns>The ids of the processes that could not be killed.</returns>
+    public Task<int[]> KillAsync(Process script) => CreateTree(script, sparesDaemons: false).KillAsync();
+
+    /// <summary>Like <see cref="KillAsync"/>, but sends SIGTERM first.</summary>
+    public Task<int[]> TerminateAsync(Process script) => TerminateAsync(CreateTree(script, sparesDaemons: false));
+
+    /// <summary>Ends the processes that the script left behind, except for daemons.</summary>
+    /// <returns>The ids of the processes that could not be killed.</returns>
+    public Task<int[]> TerminateBackgroundAsync() => TerminateAsync(CreateTree(script: null, sparesDaemons: true));
+
+    private static async Task<int[]> TerminateAsync(ProcessTree tree) =>
+        tree.Signal(ProcessEntry.Terminate) == 0 || await tree.WaitAsync(s_grace).ConfigureAwait(false)
+            ? []
+            : await tree.KillAsync().ConfigureAwait(false);
+
+    private ProcessTree CreateTree(Process? script, bool sparesDaemons)
+    {
+        var self = ProcessEntry.Current;
+        return new(
+            isRoot: process => (process.Id == script?.Id && !script.HasExited)
+                || (process.StartTime >= self.StartTime && process.HasVariable(Variable, Id)),
+            isWork: process => !process.IsZombie && !(sparesDaemons && process.IsDaemon(self)));
+    }
+}
