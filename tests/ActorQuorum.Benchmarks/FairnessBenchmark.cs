@@ -76,10 +76,10 @@ internal sealed class FairnessBenchmark(ThreeProcesses cluster, string address)
     {
         using var node = new Endpoint(address);
         var value = ByteString.CopyFrom(new byte[100]);
-        await Parallel.ForEachAsync(Enumerable.Range(0, count).Chunk(100), async (numbers, _) =>
+        await Parallel.ForEachAsync(Enumerable.Range(0, count).Chunk(100), async (numbers, stop) =>
         {
             var puts = numbers.Select(number => new RequestOp { RequestPut = new() { Key = Key(prefix, number), Value = value } });
-            await node.KV.TxnAsync(new() { Success = { puts } });
+            await node.KV.TxnAsync(new() { Success = { puts } }, cancellationToken: stop);
         });
     }
 

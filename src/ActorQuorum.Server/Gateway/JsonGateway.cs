@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using ActorQuorum.Platform;
-using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Http;

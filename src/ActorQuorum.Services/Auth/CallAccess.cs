@@ -9,8 +9,6 @@ using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace ActorQuorum.Server.Auth;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
-using ActorQuorum.Server.Etcd.Wire;
 using ActorQuorum.Server.Solo.Wire;
 using ActorQuorum.StateMachine.Appends;
 using Google.Protobuf;

@@ -4,7 +4,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 

@@ -14,6 +14,12 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
     /// <summary>A measurement can fall between two samples of the free space.</summary>
     private const int UnmeasuredBytes = PressureSettings.SegmentBytes / 8;
 
+    /// <summary>The median of the seeds is 3. Small keys and nearly full disks need the most.</summary>
+    private const int WritesPerByte = 20;
+
+    /// <summary>A fault can make a node fetch or rewrite its whole store, whatever the load was.</summary>
+    private const int DiskRewrites = 10;
+
     private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(500);
 
     /// <summary>Longer than upkeep waits for a snapshot, and than the time between two measurements of the disk.</summary>
@@ -61,7 +67,8 @@ internal sealed class DiskAccounts(PressureContext context, PressureFaults fault
     public void CheckWrittenBytes(long acceptedBytes)
     {
         var writtenBytes = _cluster.Nodes.Max(node => node.Disk.WrittenBytes);
-        if (Environment.GetEnvironmentVariable("AQ_WB") is { } wb) File.AppendAllText(wb, $"{writtenBytes} {acceptedBytes} {context.Shape.DiskBytes} {context.Now.TotalSeconds:F0} {context.Shape.Seed} {context.Shape}\n");
+        if (writtenBytes > (WritesPerByte * acceptedBytes) + (DiskRewrites * context.Shape.DiskBytes))
+            context.Report("UpkeepIsProportional", $"a node has written {writtenBytes} bytes for a load of {acceptedBytes}");
     }
 
     /// <summary>Deleted events take room until their compaction. A slow merge can read garbage for long, and change no file.</summary>

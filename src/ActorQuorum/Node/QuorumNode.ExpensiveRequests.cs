@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform.Turns;

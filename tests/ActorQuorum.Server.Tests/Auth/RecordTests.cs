@@ -13,7 +13,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Server.Tests.Auth;
 
 /// <summary>The audit log and the log of slow requests, with a real node.</summary>
-public sealed class RecordTests : IAsyncLifetime
+public sealed class RecordTests : IAsyncLifetime, IDisposable
 {
     private readonly RecordingLoggers _log = new();
     private readonly ManualTime _time = new();
@@ -37,8 +37,9 @@ public sealed class RecordTests : IAsyncLifetime
         _grpc.Dispose();
         await _server.DisposeAsync();
         await _node.DisposeAsync();
-        _log.Dispose();
     }
+
+    public void Dispose() => _log.Dispose();
 
     [Theory]
     [InlineData("auth/user/add", """{"name":"a\"b\n","password":"hidden"}""", """user-add user "a\"b\x0a": done""")]

@@ -8,7 +8,7 @@ using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Node;
 
-public sealed class BackupTests : IAsyncLifetime
+public sealed class BackupTests : IAsyncLifetime, IDisposable
 {
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("actorquorum-backups-");
     private readonly RecordingLoggers _log = new();
@@ -34,9 +34,10 @@ public sealed class BackupTests : IAsyncLifetime
     {
         foreach (var backups in _started) await backups.StopAsync();
         await _node.DisposeAsync();
-        _log.Dispose();
         _root.Delete(recursive: true);
     }
+
+    public void Dispose() => _log.Dispose();
 
     [Fact]
     public async Task The_newest_backups_stay_and_other_files_are_left_alone()

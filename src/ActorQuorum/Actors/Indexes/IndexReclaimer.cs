@@ -1,7 +1,6 @@
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;

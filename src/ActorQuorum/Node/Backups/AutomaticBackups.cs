@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;

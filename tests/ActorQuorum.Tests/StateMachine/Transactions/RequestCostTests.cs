@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Operations;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine.Transactions;
