@@ -36,7 +36,7 @@ public sealed partial class CommandTests
             var words = code.Groups["words"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             foreach (var word in words.TakeWhile(word => word != "--"))
             {
-                if (word.StartsWith('-'))
+                if (word is ['-', _, ..])
                     GetOptionNames(command).ShouldContain(word.Split('=')[0], $"{name}: {code.Value}");
                 else if (command.Subcommands.FirstOrDefault(next => next.Name == word || next.Aliases.Contains(word)) is { } next)
                     command = next;

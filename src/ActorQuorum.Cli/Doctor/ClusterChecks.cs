@@ -165,6 +165,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         var check = new Check("backups");
         foreach (var member in _answering.Where(member => member.Examination is { HasBackupAgeMs: true }))
             check.Facts.Add($"{member.Name} {member.Examination!.BackupAgeMs / TimeSpan.MillisecondsPerMinute} min ago");
+        if (check.Facts.Count == 0) check.Facts.Add("no automatic backup");
         return TakeProblems(check, ProblemKind.BackupOverdue);
     }
 

@@ -10,7 +10,7 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
 {
     private const int MaxQueuedEvents = 4096;
     private static readonly MessageTemplate DroppedTemplate =
-        new MessageTemplateParser().Parse("{Dropped} log lines were dropped here, because the output is too slow");
+        new MessageTemplateParser().Parse("{Dropped} log lines were dropped here, because the output is too slow or its disk is full");
 
     // Not a channel, whose reader is woken by the thread pool. A starved pool would cost the last lines before a stop.
 #pragma warning disable CA2213 // Other threads may still log. The collection needs no disposal, because it uses no wait handle.
@@ -44,17 +44,31 @@ internal sealed class BackgroundSink : ILogEventSink, IDisposable
     public void Dispose()
     {
         _queue.CompleteAdding();
-        if (_thread.Join(_flushTimeout))
-            (_inner as IDisposable)?.Dispose();
+        if (_thread.Join(_flushTimeout) && _inner is IDisposable output) TryUse(output.Dispose);
+    }
+
+    /// <summary>An output that fails must not stop the node.</summary>
+    private static bool TryUse(Action useOutput)
+    {
+        try
+        {
+            useOutput();
+            return true;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     private void Write()
     {
         foreach (var logEvent in _queue.GetConsumingEnumerable())
         {
-            _inner.Emit(logEvent);
-            if (Interlocked.Exchange(ref _dropped, 0) is > 0 and var dropped)
-                _inner.Emit(Dropped(logEvent.Timestamp, dropped));
+            if (!TryUse(() => _inner.Emit(logEvent)))
+                Interlocked.Increment(ref _dropped);
+            else if (Volatile.Read(ref _dropped) is > 0 and var dropped && TryUse(() => _inner.Emit(Dropped(logEvent.Timestamp, dropped))))
+                Interlocked.Add(ref _dropped, -dropped);
         }
     }
 

@@ -14,10 +14,7 @@ internal sealed class SnapshotOutput : IDisposable
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
 
-    /// <summary>The console's own stream ignores a closed pipe on Unix.</summary>
-    private readonly Stream _output = OperatingSystem.IsWindows()
-        ? Console.OpenStandardOutput()
-        : new FileStream(new SafeFileHandle(StandardOutput, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+    private readonly Stream _output = Open();
 
     private byte[] _held = [];
 
@@ -49,13 +46,23 @@ internal sealed class SnapshotOutput : IDisposable
         _output.Dispose();
     }
 
+    /// <summary>On Unix, the console's stream ignores a closed pipe, and a file stream does not move a file's shared offset.</summary>
+    private static Stream Open()
+    {
+        if (OperatingSystem.IsWindows()) return Console.OpenStandardOutput();
+        var pipe = new FileStream(new SafeFileHandle(StandardOutput, ownsHandle: false), FileAccess.Write, bufferSize: 0);
+        if (!pipe.CanSeek) return pipe;
+        pipe.Dispose();
+        return Console.OpenStandardOutput();
+    }
+
     private void Write(ReadOnlySpan<byte> bytes)
     {
         try
         {
             _output.Write(bytes);
         }
-        catch (IOException failure)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new CommandFailedException(ExitCode.Failed, $"cannot write the snapshot to standard output: {failure.Message}", failure);
         }

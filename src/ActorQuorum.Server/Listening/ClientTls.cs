@@ -11,6 +11,9 @@ namespace ActorQuorum.Server.Listening;
 /// <summary>Server-side TLS for client connections. It presents the node's certificate and validates client certificates.</summary>
 internal sealed class ClientTls
 {
+    /// <summary>The reasons for refusing a certificate differ within this many letters, and none of these comes from the client.</summary>
+    private const int KindLength = 24;
+
     private static readonly List<SslApplicationProtocol> s_protocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
 
     private readonly ServerTlsOptions _options;
@@ -49,6 +52,9 @@ internal sealed class ClientTls
             ServerCertificateContext = files.Certificate,
             ApplicationProtocols = s_protocols,
             AllowRenegotiation = false,
+
+            // A resumed session lacks the client's intermediate certificates.
+            AllowTlsResume = _options.ClientCertificates == ClientCertificates.Off,
             EnabledSslProtocols = _handshake.Protocols,
             CipherSuitesPolicy = _handshake.Suites,
             ClientCertificateRequired = _options.ClientCertificates != ClientCertificates.Off,
@@ -64,7 +70,8 @@ internal sealed class ClientTls
         catch (Exception cause) when (cause is not OperationCanceledException)
         {
             // Any exception is possible, because a certificate can be malformed in many ways.
-            _refusalLog.Add(connection, validationError is null ? "handshake" : "certificate", validationError ?? DescribeFailure(cause));
+            var kind = validationError is null ? "handshake" : validationError[..KindLength];
+            _refusalLog.Add(connection, kind, validationError ?? DescribeFailure(cause));
             await stream.DisposeAsync();
             return null;
         }

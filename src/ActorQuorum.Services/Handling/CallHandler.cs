@@ -31,7 +31,7 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
             access.Check(request, call);
             if (startup.Progress is not null) await startup.WaitForReplayAsync(request, call);
             var answer = await service(request, call);
-            if (AuditEvent.Of(request, call.Method) is { } action) audit.OnSuccess(action, call);
+            if (AuditEvent.Of(request, call.Method) is { } action) audit.OnSuccess(action, call, AuditEvent.DescribeOutcome(answer));
             return answer;
         }
         catch (RpcException refusal) when (

@@ -43,6 +43,14 @@ internal sealed record AuditEvent(string Action, string Subject)
         _ => null,
     };
 
+    /// <summary>Says what a successful call has done, if its request alone does not.</summary>
+    public static string DescribeOutcome(object? answer) => answer switch
+    {
+        GiveUpResponse givenUp => $"done for {givenUp.Keys.Count} versions",
+        MemberAddResponse { Member: { } member } => $"done, as {Members([member.ID])}",
+        _ => "done",
+    };
+
     private static AuditEvent? OfJournal(ReadOnlyMemory<byte> request, string method) => method.AsSpan(method.LastIndexOf('/') + 1) switch
     {
         nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: IdErasure erasure } change =>

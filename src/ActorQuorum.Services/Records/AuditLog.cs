@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Records;
 
 /// <summary>
-/// Records who has changed users, roles or members, taken a backup or erased data, and who was refused (docs/operate/logs.md, "Who did
-/// what"). Each success gets its own line. Failures can come in floods, so they are summed up.
+/// Records who has changed users, roles or members, taken a backup or erased data, and who was refused (docs/operate/logs.md,
+/// "Who did what"). Each success gets its own line. Failures can come in floods, so they are summed up.
 /// </summary>
 internal sealed class AuditLog : IDisposable
 {
@@ -62,10 +62,10 @@ internal sealed class AuditLog : IDisposable
     {
         if (!_log.IsEnabled(LogLevel.Warning)) return;
         var kind = $"{action.Action}: {outcome} (user \"{LogText.Escape(user)}\", from {LogText.HostOf(client)})";
-        if (_failures.Admits(kind)) Write(LogLevel.Warning, action, outcome, user, client);
+        if (_failures.Admits(kind, action.Subject)) Write(LogLevel.Warning, action, outcome, user, client);
     }
 
     private void Write(LogLevel level, AuditEvent action, string outcome, string? user, IPEndPoint? client) => _log.Log(
-        level, "{Action} {Subject}: {Outcome} (user \"{User}\", from {Client})",
+        level, "{Action} {Subject}: {Outcome} (user \"{User:l}\", from {Client})",
         action.Action, action.Subject, outcome, LogText.Escape(user), LogText.Of(client));
 }

@@ -61,10 +61,10 @@ internal sealed class SlowRequestLog : IDisposable
         var inCluster = request.Total - request.Receiving - request.Queued - request.Reading - request.Sending;
         _log.LogInformation(
             "{Method} {Keys} took {TotalMs} ms: receiving {ReceivingMs}, cluster {ClusterMs}, queue {QueueMs}, reading {ReadingMs}, "
-            + "sending {SendingMs}. {RequestBytes} bytes in, {AnswerBytes} out, {Code} (user \"{User}\", from {Client})",
-            method, request.Keys, Round(request.Total), Round(request.Receiving), Round(inCluster), Round(request.Queued),
-            Round(request.Reading), Round(request.Sending), request.RequestBytes, request.AnswerBytes, request.Code, user,
-            LogText.Of(request.Client));
+            + "sending {SendingMs}. {RequestBytes} bytes in, {AnswerBytes} out, {Code} (user \"{User:l}\", from {Client})",
+            method, request.Keys is "" ? "call" : request.Keys, Round(request.Total), Round(request.Receiving), Round(inCluster),
+            Round(request.Queued), Round(request.Reading), Round(request.Sending), request.RequestBytes, request.AnswerBytes, request.Code,
+            user, LogText.Of(request.Client));
     }
 
     public void Dispose() => _floods.Dispose();

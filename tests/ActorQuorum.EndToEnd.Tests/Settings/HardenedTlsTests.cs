@@ -59,7 +59,7 @@ public sealed class HardenedTlsTests : IDisposable
         Issue("stranger", "stranger.test");
         Revoke(Issue("n1", "n1.test", file: "revoked"));
         await using var node = await StartAsync(
-            $"--client-crl-file={PathOf("list.crl")}", "--client-cert-allowed-hostname=n1.test",
+            $"--client-crl-file={PathOf("two.der")}", "--client-cert-allowed-hostname=n1.test",
             $"--peer-crl-file={PathOf("list.crl")}", "--peer-cert-allowed-cn=n1,n2");
 
         // Each refusal of a host is logged only once in a while, so the two come from different addresses.
@@ -87,7 +87,9 @@ public sealed class HardenedTlsTests : IDisposable
     {
         _revoked.AddEntry(serialNumber);
         var list = _revoked.Build(_authority.Certificate, crlNumber: 1, s_now.AddDays(1), HashAlgorithmName.SHA256);
+        var empty = new CertificateRevocationListBuilder().Build(_authority.Certificate, 0, s_now.AddDays(1), HashAlgorithmName.SHA256);
         _folder.Write("list.crl", PemEncoding.WriteString("X509 CRL", list));
+        File.WriteAllBytes(PathOf("two.der"), [.. empty, .. list]);
     }
 
     private async Task<CliProcess> StartAsync(params string[] flags)

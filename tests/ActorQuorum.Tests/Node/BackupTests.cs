@@ -95,13 +95,57 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
     {
         var backups = Start(keep: 1);
         await NextBackupAsync(backups);
-        var full = Files[0].Replace("_2.snap", "_900.snap", StringComparison.Ordinal);
+        var full = Files[0].Replace("Z_2_", "Z_900_", StringComparison.Ordinal);
         File.Move(Files[0], full);
 
         for (var i = 0; i < 2; i++) await NextBackupAsync(backups);
 
         Files.Length.ShouldBe(2);
         Files.ShouldContain(full);
+    }
+
+    [Fact]
+    public async Task The_last_backup_of_an_earlier_data_directory_stays_at_any_revision()
+    {
+        var folder = new BackupFolder(Folder, "local", "n1");
+        Directory.CreateDirectory(Folder);
+        (long Revision, ulong Incarnation)[] taken = [(5, 1), (6, 1), (1, 2), (7, 2), (8, 2), (9, 2)];
+        foreach (var (revision, incarnation) in taken)
+        {
+            await File.WriteAllTextAsync(folder.Name(_time.GetUtcNow(), revision, incarnation).Path, "");
+            folder.Prune(keep: 2, revision, incarnation);
+        }
+
+        folder.List().Select(backup => backup.Revision).ShouldBe([6, 8, 9], ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task A_restart_replaces_a_damaged_backup()
+    {
+        var backups = Start(keep: 1);
+        await NextBackupAsync(backups);
+        await backups.StopAsync();
+        await File.WriteAllTextAsync(Files[0], "");
+
+        var restarted = Start(keep: 1);
+        await Eventually.ShouldBeAsync(() => restarted.FailureCount > 0, "the damage is found");
+        await NextBackupAsync(restarted);
+
+        BackupWriter.Verify(Files.ShouldHaveSingleItem()).ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_restart_calls_a_command_that_has_failed_again()
+    {
+        // The running program rejects a backup as its argument.
+        var backups = Start(command: Environment.ProcessPath);
+        await TickUntilAsync(() => backups.FailureCount > 0);
+        await backups.StopAsync();
+
+        var restarted = Start(command: Environment.ProcessPath);
+        await TickUntilAsync(() => restarted.FailureCount > 0);
+
+        Files.Count(file => file.EndsWith(".snap", StringComparison.Ordinal)).ShouldBe(1);
     }
 
     [Fact]
@@ -113,11 +157,11 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
         Should.Throw<IOException>(() => AutomaticBackups.Check(options)).Message.ShouldContain("inside the data directory");
     }
 
-    private AutomaticBackups Start(int keep = 2)
+    private AutomaticBackups Start(int keep = 2, string? command = null)
     {
         var options = NodeOptions.Local(Path.Combine(_root.FullName, "data")) with
         {
-            Backup = new() { Directory = Folder, Period = TimeSpan.FromHours(1), Keep = keep },
+            Backup = new() { Directory = Folder, Period = TimeSpan.FromHours(1), Keep = keep, Command = command },
         };
         var backups = new AutomaticBackups(options with { Name = "n1" }, _ => Volatile.Read(ref _freeBytes), _time, _log);
         backups.Start(ExportAsync, () => _node.Replica);

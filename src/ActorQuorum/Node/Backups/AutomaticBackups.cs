@@ -16,7 +16,7 @@ namespace ActorQuorum.Node.Backups;
 internal sealed class AutomaticBackups
 #pragma warning restore CA1001
 {
-    private const string Remedy = "Check backup.directory and the node's log. The node tries again by itself.";
+    private const string Remedy = "The node's log has the details. Check the backup settings. The node tries again by itself.";
 
     private static readonly TimeSpan s_tick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_firstRetry = TimeSpan.FromSeconds(10);
@@ -75,6 +75,8 @@ internal sealed class AutomaticBackups
         if (options.Backup is not { Directory: { } directory } backup) return;
         if (backup.Keep < 1 || backup.Period <= TimeSpan.Zero)
             throw new IOException("backup.keep and backup.period must be above zero.");
+        if (string.IsNullOrWhiteSpace(directory) || File.Exists(directory))
+            throw new IOException($"backup.directory must name a directory, but is \"{directory}\".");
         if (options.Storage == StorageKind.Disk && IsWithin(directory, options.DataDirectory))
             throw new IOException($"backup.directory is inside the data directory {options.DataDirectory}: choose another one.");
         if (backup.Command is { } command && ScriptCheck.ValidateUsable(Path.GetFullPath(command)) is { } why)
@@ -105,7 +107,10 @@ internal sealed class AutomaticBackups
     {
         // It goes on while an attempt hangs.
         using var reports = _time.CreateTimer(_ => Report(getReplica().View.Problems), null, s_tick, s_tick);
-        await TryAsync(() => RunOnThreadAsync(FindNewest)).ConfigureAwait(false);
+
+        // Reading a large backup must not slow down the start.
+        while (getReplica().View.Core.Leader.IsNone) await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
+        await TryAsync(() => RunOnThreadAsync(() => FindNewest(getReplica().Storage.Incarnation))).ConfigureAwait(false);
         var (retryAt, retryPause) = (TimeSpan.Zero, s_firstRetry);
         while (true)
         {
@@ -139,11 +144,24 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>A restart continues the schedule. A backup from the future proves only that a clock was wrong.</summary>
-    private StrongBox<TimeSpan>? FindNewest()
+    private StoredBackup? FindNewest(ulong incarnation)
     {
-        var now = _time.GetUtcNow();
-        var ages = _folder.List().Select(backup => now - backup.Time).Where(age => age >= TimeSpan.Zero).ToList();
-        return _newestAt = ages.Count == 0 ? null : new(Now - ages.Min());
+        var (now, sinceStart) = (_time.GetUtcNow(), Now);
+        var newest = _folder.List().Where(backup => backup.Incarnation == incarnation && backup.Time <= now).MaxBy(backup => backup.Time);
+        if (newest is null) return null;
+        _newestAt = new(sinceStart - (now - newest.Time));
+        try
+        {
+            BackupWriter.Verify(newest.Path);
+        }
+        catch
+        {
+            _newestAt = null;
+            throw;
+        }
+
+        if (File.Exists(_folder.PendingPath)) _undelivered = newest;
+        return newest;
     }
 
     private async Task TakeAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
@@ -166,9 +184,9 @@ internal sealed class AutomaticBackups
     private StoredBackup Write(SnapshotExport snapshot, Replica replica)
     {
         // This matters only if backup.keep was lowered to make room.
-        _folder.Prune(_options.Backup.Keep, replica.View.State.View.Revision);
-        var backup = _writer.Write(snapshot, replica.Disk, _stop.Token);
-        _folder.Prune(_options.Backup.Keep, backup.Revision);
+        _folder.Prune(_options.Backup.Keep, replica.View.State.View.Revision, replica.Storage.Incarnation);
+        var backup = _writer.Write(snapshot, replica, _stop.Token);
+        _folder.Prune(_options.Backup.Keep, backup.Revision, backup.Incarnation);
         return backup;
     }
 
@@ -177,6 +195,7 @@ internal sealed class AutomaticBackups
         if (_command is not null && !await _scripts.RunAsync(_command, _undelivered!.Path, _stop.Token).ConfigureAwait(false))
             throw new IOException($"backup.command has not accepted {_undelivered.Path}");
         _undelivered = null;
+        File.Delete(_folder.PendingPath);
     }
 
     private void Report(ProblemBoard problems)

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace ActorQuorum.Node.Backups;
 
-/// <summary>A verified backup in the folder. Its name has the time and the revision.</summary>
-internal sealed record StoredBackup(string Path, DateTimeOffset Time, long Revision);
+/// <summary>A verified backup in the folder. Its name has the time, the revision, and the incarnation of its data directory.</summary>
+internal sealed record StoredBackup(string Path, DateTimeOffset Time, long Revision, ulong Incarnation);
 
 /// <summary>The automatic backups of one member. Other files in the directory are left alone, so members can share it.</summary>
 internal sealed class BackupFolder(string directory, string cluster, string member)
@@ -19,10 +19,14 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     /// <summary>Where a backup is written and verified. The next attempt replaces what a crash has left there.</summary>
     public string PartPath => Path.Combine(Directory, $"{_prefix}next.part");
 
-    public StoredBackup Name(DateTimeOffset time, long revision)
+    /// <summary>This file exists while <c>backup.command</c> has not accepted the newest backup.</summary>
+    public string PendingPath => Path.Combine(Directory, $"{_prefix}upload.pending");
+
+    public StoredBackup Name(DateTimeOffset time, long revision, ulong incarnation)
     {
         var stamp = time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture);
-        return new(Path.Combine(Directory, FormattableString.Invariant($"{_prefix}{stamp}_{revision}{Extension}")), time, revision);
+        var name = FormattableString.Invariant($"{_prefix}{stamp}_{revision}_{incarnation:x}{Extension}");
+        return new(Path.Combine(Directory, name), time, revision, incarnation);
     }
 
     public List<StoredBackup> List() => System.IO.Directory.Exists(Directory)
@@ -30,13 +34,15 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
         : [];
 
     /// <summary>
-    /// Deletes the oldest backups beyond a number. Revisions decide, because clocks can be wrong. A backup above the store's revision
-    /// neither counts nor goes: the cluster has lost its data, and its empty backups must not push out the full ones.
+    /// Deletes the oldest backups beyond a number. Revisions decide, because clocks can be wrong. A cluster that has lost its data must
+    /// not push out the full backups with empty ones. So a backup above the store's revision neither counts nor goes, and neither does
+    /// the last one of an earlier data directory.
     /// </summary>
-    public void Prune(int keep, long revision)
+    public void Prune(int keep, long revision, ulong incarnation)
     {
-        var replaceable = List().Where(backup => backup.Revision <= revision);
-        foreach (var old in replaceable.OrderByDescending(backup => (backup.Revision, backup.Time)).Skip(keep)) File.Delete(old.Path);
+        var all = List().OrderByDescending(backup => (backup.Incarnation == incarnation, backup.Revision, backup.Time)).ToList();
+        var lastOfEarlier = all.Where(backup => backup.Incarnation != incarnation).DistinctBy(backup => backup.Incarnation).Take(keep);
+        foreach (var old in all.Except(lastOfEarlier).Where(backup => backup.Revision <= revision).Skip(keep)) File.Delete(old.Path);
     }
 
     private static string Escape(string name) => Uri.EscapeDataString(name).Replace("_", "%5F", StringComparison.Ordinal);
@@ -45,10 +51,11 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     {
         var name = Path.GetFileName(path);
         if (!name.StartsWith(_prefix, StringComparison.Ordinal) || !name.EndsWith(Extension, StringComparison.Ordinal)) return null;
-        return name[_prefix.Length..^Extension.Length].Split('_') is [var stamp, var number]
+        return name[_prefix.Length..^Extension.Length].Split('_') is [var stamp, var number, var source]
             && DateTimeOffset.TryParseExact(stamp, TimeFormat, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
             && long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var revision)
-                ? new(path, time, revision)
+            && ulong.TryParse(source, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var incarnation)
+                ? new(path, time, revision, incarnation)
                 : null;
     }
 }

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 
@@ -23,12 +24,13 @@ internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Fun
     private const int SameDiskBytes = 16 << 20;
 
     /// <param name="export">The snapshot.</param>
-    /// <param name="dataDisk">The account of the data's disk. Null if the data is in memory.</param>
+    /// <param name="replica">The member whose state it has.</param>
     /// <param name="cancellationToken">Ends the copy.</param>
     /// <exception cref="IOException">The disk has no room, or the file cannot be written or verified.</exception>
     /// <exception cref="QuorumException">The node cannot supply the rest of the snapshot.</exception>
-    public StoredBackup Write(SnapshotExport export, DiskGauge? dataDisk, CancellationToken cancellationToken)
+    public StoredBackup Write(SnapshotExport export, Replica replica, CancellationToken cancellationToken)
     {
+        var dataDisk = replica.Disk;
         var takenAt = time.GetUtcNow();
         WholeFile.CreateDirectory(folder.Directory, isPrivate: true);
         using var file = new WholeFile(folder.PartPath, folder.PartPath);
@@ -51,13 +53,14 @@ internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Fun
         }
 
         file.Close();
-        var backup = folder.Name(takenAt, Verify(file.PartPath));
+        var backup = folder.Name(takenAt, Verify(file.PartPath), replica.Storage.Incarnation);
+        if (options.Backup.Command is not null) File.WriteAllBytes(folder.PendingPath, []);
         file.CommitAs(backup.Path, replaces: true);
         return backup;
     }
 
     /// <summary>Reads the whole file, checks its checksums and its hash, and returns its revision.</summary>
-    private static long Verify(string path)
+    public static long Verify(string path)
     {
         using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
         var revision = StateHead.Read(reader).Revision;

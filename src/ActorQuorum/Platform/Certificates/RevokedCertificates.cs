@@ -14,13 +14,18 @@ internal sealed class RevokedCertificates
 
     private readonly HashSet<(string Issuer, BigInteger Serial)> _revoked = [];
 
-    /// <param name="path">A PEM file with one or more lists, or a DER file.</param>
+    /// <param name="path">A PEM or DER file with one or more lists.</param>
     /// <exception cref="Exception">The file cannot be used. See <see cref="CertificateFile.IsUnreadable"/>.</exception>
     public RevokedCertificates(string path)
     {
         try
         {
-            foreach (var list in CertificateFile.ReadBlocks(path, "X509 CRL", MaxFileBytes)) Add(list);
+            foreach (var block in CertificateFile.ReadBlocks(path, "X509 CRL", MaxFileBytes))
+            {
+                var lists = new AsnReader(block, AsnEncodingRules.BER);
+                do Add(lists.ReadSequence().ReadSequence());
+                while (lists.HasData);
+            }
         }
         catch (AsnContentException malformed)
         {
@@ -33,10 +38,8 @@ internal sealed class RevokedCertificates
 
     private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;
 
-    private void Add(byte[] encoded)
+    private void Add(AsnReader list)
     {
-        var list = new AsnReader(encoded, AsnEncodingRules.BER).ReadSequence().ReadSequence();
-
         // The optional version, and the algorithm of the signature.
         if (list.PeekTag() == Asn1Tag.Integer) list.ReadEncodedValue();
         list.ReadSequence();

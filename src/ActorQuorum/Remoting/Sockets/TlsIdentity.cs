@@ -91,6 +91,7 @@ internal sealed class TlsIdentity
     {
         ServerCertificateContext = _certificate,
         ClientCertificateRequired = true,
+        AllowTlsResume = false,
         EnabledSslProtocols = _handshake.Protocols,
         CipherSuitesPolicy = _handshake.Suites,
         CertificateChainPolicy = CertificateFile.CreatePolicy(_authorities),

@@ -45,9 +45,11 @@ public sealed class AutomaticBackupTests : IDisposable
         var save = $"set -o pipefail; dotnet '{CliProcess.Library}' snapshot save - --endpoints {cluster.Endpoints}";
 
         await CliProcess.StartProgram("bash", "-c", $"{save} | cat > '{file}'").ShouldSucceedAsync();
+        await CliProcess.StartProgram("bash", "-c", $"{{ {save}; echo tail; }} > '{file}.longer'").ShouldSucceedAsync();
         var cut = await CliProcess.RunAsync(CliProcess.StartProgram("bash", "-c", $"{save} | true"));
 
         (await CliProcess.SucceedAsync("snapshot", "status", file)).Output.ShouldContain("keys      1");
+        (await File.ReadAllTextAsync($"{file}.longer")).ShouldEndWith("tail\n");
         (cut.ExitCode, cut.Errors.Contains("cannot write the snapshot")).ShouldBe((1, true), cut.ToString());
     }
 }

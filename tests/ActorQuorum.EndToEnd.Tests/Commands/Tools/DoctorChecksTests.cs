@@ -27,6 +27,7 @@ public sealed class DoctorChecksTests
         ["an unreadable certificate"] = ("certificates", status => AddCertificate(status, DateTimeOffset.UnixEpoch)),
         ["an alarm"] = ("alarms", status => status.Errors.Add("memberID:2 alarm:NOSPACE ")),
         ["a full journal"] = ("alarms", status => status.Problems.Add(new StatusProblem { Member = 2, Kind = "journal-full" })),
+        ["no backup"] = ("backups", status => status.Problems.Add(new StatusProblem { Member = 2, Kind = "backup-overdue" })),
         ["a small lag"] = (null, status => status.RaftAppliedIndex = 5000),
         ["a large lag"] = ("lag", status => status.RaftAppliedIndex = 4999),
         ["a third member's loss"] =
