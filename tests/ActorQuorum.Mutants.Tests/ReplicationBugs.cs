@@ -15,7 +15,7 @@ public sealed class ReplicationBugs(ITestOutputHelper output) : KnownBugs(output
     private static readonly ImmutableArray<Mutant> All =
     [
         new("old-term entry committed by counting",
-            new Edit(Commitment, "index > CommitIndex && _log.TermAt(index) == Term", "index > CommitIndex")),
+            new Edit(Commitment, "index <= CommitIndex || _log.TermAt(index) != Term", "index <= CommitIndex")),
         new("leader counts itself before its fsync", new Edit(Commitment, "return _log.DurableIndex;", "return _log.LastIndex;")),
         new("acknowledgement before fsync",
             new Edit(Replication,

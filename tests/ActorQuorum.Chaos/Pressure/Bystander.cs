@@ -54,7 +54,8 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
 
     public void CheckWaits()
     {
-        if (Ranges.Percentile > s_maxWait) violations.Add("a light client does not wait for heavy ones", $"short ranges: {Ranges}");
+        if (Ranges.Percentile > s_maxWait || Gets.Percentile > s_maxWait)
+            violations.Add("a light client does not wait for heavy ones", $"gets: {Gets}; short ranges: {Ranges}");
     }
 
     public Task DeleteAsync(CancellationToken stop) =>

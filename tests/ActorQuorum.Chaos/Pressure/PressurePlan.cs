@@ -79,6 +79,7 @@ internal sealed class PressurePlan
           reserve = {{ReserveBytes}}
           maintenance-rate = {{MaintenanceRateBytes}}
           index-memory = {{(Shape.Has(Hardship.SlowMerges) ? "1MiB" : "null")}}
+          cache-size = {{(Shape.Seed % 2 == 0 ? "1MiB" : "null")}}
         }
         """;
 
