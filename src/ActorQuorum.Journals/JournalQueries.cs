@@ -40,6 +40,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>The slices whose ids and index entries are returned.</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
 
+    /// <summary>Reads the range <see cref="GetEnd"/> together with other queries. Null if this query reads it alone.</summary>
+    public SharedRead? SharedEnd { get; init; }
+
     /// <summary>Gets each answer that has the journal's offsets and this cluster's share. It throws if the query must not go on.</summary>
     public Func<RangeResponse, CancellationToken, Task>? CheckShare { get; init; }
 
@@ -48,6 +51,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
     /// <summary>A sequence number that the id of <see cref="ByPersistenceIdAsync"/> has reached, perhaps in another cluster.</summary>
     public long KnownHighest { get; set; }
+
+    /// <summary>Returns the keys of the eras, the last write and the share.</summary>
+    public static KeyInterval GetEnd(PersistenceKeys keys) => new(keys.Eras.Memory, keys.Map.Memory);
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -209,8 +215,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Reads the eras, the last write and the share at one revision.</summary>
     private async Task<(RangeResponse Found, long Revision)> ReadEndAsync(CancellationToken cancellationToken)
     {
-        var request = StoreReader.Request(new(keys.Eras.Memory, keys.Map.Memory), 0);
-        var (found, revision) = await _reader.RangeAsync(request, cancellationToken).AnyContext();
+        var reader = SharedEnd is { } shared ? new(store, waitsForQuorum: isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
+        var (found, revision) = await reader.RangeAsync(StoreReader.Request(GetEnd(keys), 0), cancellationToken).AnyContext();
         if (CheckShare is { } check) await check(found, cancellationToken).AnyContext();
         return (found, revision);
     }

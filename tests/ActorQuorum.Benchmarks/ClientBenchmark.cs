@@ -34,6 +34,14 @@ internal static class ClientBenchmark
         await QueryAsync(follower);
     }
 
+    /// <summary>Only the live queries.</summary>
+    public static async Task RunQueriesAsync(string? program)
+    {
+        using var cluster = new QuorumProcesses { Program = program };
+        await cluster.StartAsync();
+        await QueryAsync(cluster.Endpoints[(await cluster.FindLeaderAsync() + 1) % 3]);
+    }
+
     private static async Task ChangeSettingsAsync(string[] endpoints)
     {
         using var writer = new QuorumClient(endpoints);
@@ -109,7 +117,9 @@ internal static class ClientBenchmark
         var (clock, delivered) = (Stopwatch.StartNew(), 0);
         for (var i = 0; i < Queries; i++)
             _ = journal.EventsByPersistenceId($"a{i}", 0, long.MaxValue).RunForeach(_ => Interlocked.Increment(ref delivered), system);
-        var writers = Enumerable.Range(0, Queries).Select(i => system.ActorOf(Props.Create(() => new Writer($"a{i}")))).ToList();
+
+        // An expression would be compiled for each actor, which takes longer than its first event.
+        var writers = Enumerable.Range(0, Queries).Select(i => system.ActorOf(Props.Create<Writer>($"a{i}"))).ToList();
 
         // In the second round, each query waits in a watch.
         for (var round = 1; round <= 2; round++)

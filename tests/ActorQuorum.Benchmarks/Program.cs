@@ -37,6 +37,7 @@ const string Usage = """
                            throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       clusters ROUNDS [AQ] the events that one and four clusters hold, and the pause of actors whose slices move
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
+      queries [AQ]         only those live queries
       leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
       watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       fairness [AQ...]     the waits of a light client beside 16 scans, and beside a delete of 30,000 keys with 60 watchers
@@ -61,6 +62,7 @@ switch (args)
         await JournalClustersBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());
         return 0;
     case ["client"]: await ClientBenchmark.RunAsync(); return 0;
+    case ["queries", .. { Length: < 2 } program]: await ClientBenchmark.RunQueriesAsync(program.FirstOrDefault()); return 0;
     case ["locks"]: await LockBenchmark.RunAsync(); return 0;
     case ["restart"]: await RestartBenchmark.RunAsync(1_000_000); return 0;
     case ["restart", var entries]: await RestartBenchmark.RunAsync(Number(entries)); return 0;

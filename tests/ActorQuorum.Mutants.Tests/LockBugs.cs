@@ -18,7 +18,7 @@ public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Lease, "{ pause = retries.Next(); }", "{ pause = retries.Next(); TryRenew(sentAt); }"))
             with { Faults = ["Partition"], Options = ["SilentCuts"] },
         Bug("lock taken when the predecessor leaves, although an earlier candidate holds it",
-            new Edit(Queue, "position = null;", "return joined.Revision;")),
+            new Edit(Queue, "watches.Token).AnyContext();", "watches.Token).AnyContext(); if (revision > 0) return revision;")),
         Bug("deadline not checked after a pause", new Edit(Lease, "|| GetTimeUntil(LostAfter) == TimeSpan.Zero", ""))
             with { Faults = ["Pause"] },
         Bug("token taken from the process's own counter", new Edit(Locks, "key, joined.Candidate.CreateRevision)", "key, _lastNumber)")),

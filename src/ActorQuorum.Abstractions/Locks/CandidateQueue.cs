@@ -25,37 +25,46 @@ internal sealed class CandidateQueue(QuorumStore store)
     {
         var candidate = joined.Candidate;
         var (position, revision) = (joined.Position, joined.Revision);
+        if (position is null) (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).AnyContext();
         while (true)
         {
-            if (position is null)
-                (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).AnyContext();
             joined = await _search.SkipOtherKeysAsync(joined with { Position = position, Revision = revision }, cancellationToken)
                 .AnyContext();
             if (!candidate.TryReadPosition(joined.Position!, out var predecessor)) return null;
             if (predecessor is null) return joined.Revision;
-            await WaitForEitherDeleteAsync(predecessor, candidate.Key, joined.Revision, cancellationToken).AnyContext();
-            position = null;
+
+            // Ending the watches takes a while, so the next holder does not wait for it.
+            var watches = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            try
+            {
+                await WaitForEitherDeleteAsync(predecessor, candidate.Key, joined.Revision, watches.Token).AnyContext();
+                (position, revision) = await store.RangeAsync(candidate.QueryPosition(), cancellationToken).AnyContext();
+            }
+            finally
+            {
+                Scheduler.Detach(EndAsync, watches);
+            }
         }
+    }
+
+    private static async Task EndAsync(CancellationTokenSource watches)
+    {
+        using (watches) await watches.SignalAsync().AnyContext();
     }
 
     private async Task WaitForEitherDeleteAsync(
         ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
     {
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
             var completed = await Task.WhenAny(
-                    WaitForDeleteAsync(firstKey, afterRevision, cancellation.Token),
-                    WaitForDeleteAsync(secondKey, afterRevision, cancellation.Token)).AnyContext();
+                    WaitForDeleteAsync(firstKey, afterRevision, cancellationToken),
+                    WaitForDeleteAsync(secondKey, afterRevision, cancellationToken)).AnyContext();
             await completed.AnyContext();
         }
         catch (CompactedException)
         {
             // The watch may have missed a delete. That is harmless, because the caller reads the candidate's position again.
-        }
-        finally
-        {
-            await cancellation.SignalAsync().AnyContext();
         }
     }
 

@@ -15,6 +15,9 @@ internal sealed class SmallCalls(CallInvoker calls)
     /// <summary>After a read whose answer was too large for the stream, this many reads do not try it.</summary>
     private const int ReadsAfterDecline = 64;
 
+    /// <summary>The answer to a range with a higher limit would probably be declined.</summary>
+    private const int MaxRangeKeys = 32;
+
     /// <summary>When to try again after a refusal. The server may be etcd, an older release, or a node that is starting.</summary>
     private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(10);
 
@@ -23,7 +26,8 @@ internal sealed class SmallCalls(CallInvoker calls)
     private CallStream? _stream;
     private long _refusedAt;
     private int _unaryCalls;
-    private int _readsToSkip;
+    private int _getsToSkip;
+    private int _rangesToSkip;
 
     public bool HasStream => Volatile.Read(ref _stream) is { IsReady: true, IsClosing: false };
 
@@ -31,8 +35,7 @@ internal sealed class SmallCalls(CallInvoker calls)
     public OpenCall? TryStream(in RawCall call, ByteString number, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (Volatile.Read(ref _stream) is not { } stream || !CanStream(call)) return null;
-        if (call.Kind == CommandKind.Range && Volatile.Read(ref _readsToSkip) > 0 && Interlocked.Decrement(ref _readsToSkip) >= 0)
-            return null;
+        if (call.Kind == CommandKind.Range && SkipsRead(call.Request)) return null;
         return stream.TryStart(call.Kind, call.Request, number, timeout, cancellationToken);
     }
 
@@ -52,22 +55,34 @@ internal sealed class SmallCalls(CallInvoker calls)
     private static bool CanStream(in RawCall call) =>
         call.Request.Length <= CallStream.MaxRequestBytes && Activity.Current is not { Recorded: true } && call.Kind switch
         {
-            CommandKind.Range => !HasRangeEnd(call.Request),
+            CommandKind.Range => GetRangeLimit(call.Request) is null or (> 0 and <= MaxRangeKeys),
             CommandKind.Put or CommandKind.DeleteRange or CommandKind.Append => true,
             _ => false,
         };
 
-    /// <summary>The node would often read a whole range, only to decline its answer.</summary>
-    private static bool HasRangeEnd(ByteString request)
+    /// <summary>Returns null for a read of one key, and zero for a range without a limit.</summary>
+    private static long? GetRangeLimit(ByteString request)
     {
         using var fields = request.CreateCodedInput();
+        var isRange = false;
+        var limit = 0L;
         while (fields.ReadTag() is not 0 and var tag)
         {
-            if (WireFormat.GetTagFieldNumber(tag) == RangeRequest.RangeEndFieldNumber) return true;
-            fields.SkipLastField();
+            isRange |= WireFormat.GetTagFieldNumber(tag) == RangeRequest.RangeEndFieldNumber;
+            if (tag == WireFormat.MakeTag(RangeRequest.LimitFieldNumber, WireFormat.WireType.Varint)) limit = fields.ReadInt64();
+            else fields.SkipLastField();
         }
 
-        return false;
+        return isRange ? limit : null;
+    }
+
+    private ref int GetReadsToSkip(ByteString request) => ref GetRangeLimit(request) is null ? ref _getsToSkip : ref _rangesToSkip;
+
+    private bool SkipsRead(ByteString request)
+    {
+        if (Volatile.Read(ref _getsToSkip) <= 0 && Volatile.Read(ref _rangesToSkip) <= 0) return false;
+        ref var left = ref GetReadsToSkip(request);
+        return Volatile.Read(ref left) > 0 && Interlocked.Decrement(ref left) >= 0;
     }
 
     private async Task<ByteString> CallAsync(RawCall raw, OpenCall? begun, CallOptions options, UnaryAttempt unary)
@@ -75,7 +90,7 @@ internal sealed class SmallCalls(CallInvoker calls)
         if (begun is not null)
         {
             if (await begun.WaitForEndAsync(options.CancellationToken).AnyContext() is { } answer) return answer;
-            if (raw.Kind == CommandKind.Range) Volatile.Write(ref _readsToSkip, ReadsAfterDecline);
+            if (raw.Kind == CommandKind.Range) Volatile.Write(ref GetReadsToSkip(raw.Request), ReadsAfterDecline);
         }
 
         if (Interlocked.Increment(ref _unaryCalls) > 1) Open();

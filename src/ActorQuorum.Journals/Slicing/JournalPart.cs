@@ -50,6 +50,9 @@ internal sealed class JournalPart
 
     public QuorumStore Other { get; }
 
+    /// <summary>Each live query reads the same few keys after each change.</summary>
+    public SharedRead SharedEnd => field ??= new(Other, JournalQueries.GetEnd(Keys));
+
     /// <summary>For health checks and changes of the map, which must not wait behind a burst.</summary>
     public QuorumStore Unqueued { get; }
 

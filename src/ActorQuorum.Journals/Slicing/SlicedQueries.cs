@@ -130,6 +130,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     {
         Slices = Slices,
         ReportsCatchingUp = isLive is null,
+        SharedEnd = isLive ?? IsLive ? part.SharedEnd : null,
         CheckShare = (found, token) => RepeatAsync(() => Router.ConfirmAsync(view, part, found, token), token),
     };
 

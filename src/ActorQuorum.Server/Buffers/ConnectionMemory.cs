@@ -1,6 +1,6 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Calls;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
@@ -24,20 +24,37 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
 
     private const long Closed = -1;
 
-    private static readonly ConcurrentQueue<Block> s_free = [];
-    private static readonly long s_maxFree = Math.Clamp(HeapAccount.Process.TotalBytes / 128 / BlockBytes, 256, 8192);
-    private static int s_freeCount;
+    /// <summary>A connection is fast if it has moved this much within a second.</summary>
+    private const int FastBlocks = (4 << 20) / BlockBytes;
+
+    /// <summary>A connection that holds more gets small pieces, however fast it is.</summary>
+    private const int MaxFastBytes = 4 << 20;
+
+    private static readonly TimeSpan s_pacePeriod = TimeSpan.FromSeconds(1);
+    private static readonly BlockPool s_small = new(blocks: 1, HeapAccount.Process.TotalBytes / 128, minKept: 256, maxKept: 8192);
+    private static readonly BlockPool s_large =
+        new(SlowClientGuard.LargeBlockBytes / BlockBytes, HeapAccount.Process.TotalBytes / 512, minKept: 1, maxKept: 128);
 
     private int _blocks;
     private long _chargedBytes;
     private long _progressAt;
 
-    public override int MaxBufferSize => BlockBytes;
+    // Threads can race for these three, because they are only a hint.
+    private long _periodStart;
+    private int _periodBlocks;
+    private long _fastAt;
+
+    public override int MaxBufferSize => SlowClientGuard.LargeBlockBytes;
 
     public long ChargedBytes => Math.Max(0, Volatile.Read(ref _chargedBytes));
 
     /// <summary>Whether the connection holds buffers, and has not given one back for a while.</summary>
     public bool IsStalled => ChargedBytes > 0 && account.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= ClientWaits.Grace;
+
+    /// <inheritdoc cref="ClientCall.IsFast"/>
+    public bool IsFast =>
+        _fastAt != 0 && account.Time.GetElapsedTime(_fastAt) < s_pacePeriod && ChargedBytes <= MaxFastBytes
+        && account.Budget.TakenBytes + MaxFastBytes < account.Budget.LimitBytes / 4;
 
     MemoryPool<byte> IMemoryPoolFeature.MemoryPool => this;
 
@@ -48,12 +65,21 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
 
     public override IMemoryOwner<byte> Rent(int minBufferSize = -1)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(minBufferSize, BlockBytes);
-        Count(1);
-        if (s_free.TryDequeue(out var block)) Interlocked.Decrement(ref s_freeCount);
-        else block = new();
-        block.Owner = this;
-        return block;
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(minBufferSize, MaxBufferSize);
+        var pool = minBufferSize <= BlockBytes ? s_small : s_large;
+        Count(pool.Blocks);
+        return pool.Rent(this);
+    }
+
+    public void OnReturned(int blocks)
+    {
+        Count(-blocks);
+        _periodBlocks += blocks;
+        if (_periodBlocks < FastBlocks) return;
+        var now = account.Time.GetTimestamp();
+        if (_periodStart != 0 && account.Time.GetElapsedTime(_periodStart, now) < s_pacePeriod) _fastAt = now;
+        _periodStart = now;
+        _periodBlocks = 0;
     }
 
     /// <summary>Closes the connection, and gives its memory to the others.</summary>
@@ -104,22 +130,5 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
         }
 
         public void Dispose() => _memory.Count(Interlocked.Exchange(ref _blocks, 0));
-    }
-
-    private sealed class Block : IMemoryOwner<byte>
-    {
-        public ConnectionMemory? Owner { get; set; }
-
-        public Memory<byte> Memory { get; } = new byte[BlockBytes];
-
-        public void Dispose()
-        {
-            if (Owner is not { } owner) return;
-            Owner = null;
-            owner.Count(-1);
-            if (Volatile.Read(ref s_freeCount) >= s_maxFree) return;
-            Interlocked.Increment(ref s_freeCount);
-            s_free.Enqueue(this);
-        }
     }
 }

@@ -76,7 +76,10 @@ internal sealed class DirectCalls(
             context.Response.ContentType = GrpcMiddleware.ContentType;
             await context.Response.StartAsync(CancellationToken.None);
             route.Tally.RecordSent(Write(isBare ? node.Keys.CreateHeader(result) : answer.Header, answer, context));
-            if (answer.WrittenBytes < answer.Payload.Length) await node.Clients.WriteAsync(call, answer.Payload[answer.WrittenBytes..]);
+            var rest = answer.Payload[answer.WrittenBytes..];
+
+            // The result of a write can be kept for a retry.
+            if (!rest.IsEmpty && await node.Clients.WriteAsync(call, rest) && request.Read is not null) AnswerBuffer.Return(answer.Payload);
             code = StatusCode.OK;
         }
         catch (Exception error) when (isDirect && error.IsClientDisconnect(context))

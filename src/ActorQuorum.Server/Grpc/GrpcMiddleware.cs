@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.Server.Etcd;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
 using Grpc.Core;
@@ -53,6 +54,7 @@ internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, Me
         var call = HttpCall.Of(context);
         var isUnary = route.Method.Type == MethodType.Unary;
         MemoryReservation? stream = null;
+        QuietReset? reset = null;
         var takenBytes = 0;
         var code = StatusCode.Internal;
         try
@@ -93,6 +95,7 @@ internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, Me
             }
             else
             {
+                if (route.Method.Name == nameof(LeaseService.LeaseKeepAlive)) reset = QuietReset.Install(context);
                 await using var supervision = node.Leader.Supervise(call);
                 await route.HandleAsync(context);
             }
@@ -106,7 +109,7 @@ internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, Me
                 Refuse(context.Response, ErrorTable.InvalidMessage);
             }
 
-            code = GetStatusCode(context);
+            code = reset is { WasReset: true } ? StatusCode.Cancelled : GetStatusCode(context);
         }
         catch (Exception error) when (error.IsClientDisconnect(context))
         {

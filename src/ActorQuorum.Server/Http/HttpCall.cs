@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net;
 using ActorQuorum.Server.Buffers;
 using ActorQuorum.Server.Calls;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Primitives;
 
@@ -31,6 +32,8 @@ internal sealed class HttpCall(HttpContext http) : ClientCall
         || remote.Equals(http.Connection.LocalIpAddress);
 
     public override bool IsTls => http.Request.IsHttps;
+
+    public override bool IsFast => http.Features.Get<IMemoryPoolFeature>() is ConnectionMemory { IsFast: true };
 
     public override CertificateUser? Certificate => http.Features.Get<CertificateUser>();
 

@@ -28,7 +28,8 @@ internal sealed class SharedPort(
     private static readonly TimeSpan s_outOfMemoryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Channel<ConnectionContext> _http1 = Channel.CreateUnbounded<ConnectionContext>();
-    private readonly Channel<ConnectionContext> _http2 = Channel.CreateUnbounded<ConnectionContext>();
+    private readonly Channel<ConnectionContext> _http2 =
+        Channel.CreateUnbounded<ConnectionContext>(new() { AllowSynchronousContinuations = true });
     private readonly SilentConnections _silent = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly SemaphoreSlim _slots = new(maxConnections + SpareSlots);

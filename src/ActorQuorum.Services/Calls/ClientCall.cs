@@ -34,6 +34,9 @@ internal abstract class ClientCall : ServerCallContext
 
     public abstract CertificateUser? Certificate { get; }
 
+    /// <summary>Whether the connection has just moved megabytes, and has memory for larger pieces of an answer.</summary>
+    public virtual bool IsFast => false;
+
     public CallTrace Trace => field ??= new(this);
 
     /// <summary>Whether the call came through the JSON gateway.</summary>

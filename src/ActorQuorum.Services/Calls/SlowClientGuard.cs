@@ -17,6 +17,12 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 
     public const int ChunkBytes = 32 << 10;
 
+    /// <summary>A fast client gets this many pieces at a time, because each wait costs two changes of thread.</summary>
+    public const int FastPieces = 16;
+
+    /// <summary>The buffers of such a client.</summary>
+    public const int LargeBlockBytes = 64 << 10;
+
     private static readonly TimeSpan s_warningPeriod = TimeSpan.FromMinutes(1);
     private readonly LogThrottle _warnings = new(time, s_warningPeriod);
 
@@ -25,19 +31,33 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 
     /// <summary>Waits for a flush. Meanwhile, others can reclaim <paramref name="memory"/>.</summary>
     /// <exception cref="StalledClientException">The client has stopped reading.</exception>
-    public static async ValueTask<FlushResult> WaitAsync(ValueTask<FlushResult> flush, MemoryReservation? memory, TimeProvider time)
+    public static async ValueTask<FlushResult> WaitAsync(
+        ValueTask<FlushResult> flush, MemoryReservation? memory, TimeProvider time, int sizeBytes = 0)
     {
         if (flush.IsCompleted) return await flush;
         var flushing = flush.AsTask();
         var expired = new TaskCompletionSource(Scheduler.ContinueLater);
         using (var wait = memory?.Budget.Waits.Begin(memory, time, flushing))
-        using (new Patience(time, Timeout, () => expired.TrySetResult()))
+        using (new Patience(time, Timeout * Math.Max(1, sizeBytes / ChunkBytes), () => expired.TrySetResult()))
             await Task.WhenAny(flushing, expired.Task, wait?.Reclaimed ?? expired.Task);
         if (expired.Task.IsCompleted && !flushing.IsCompleted)
             throw new StalledClientException($"it read less than {ChunkBytes >> 10} KiB in {Timeout.TotalSeconds} s");
         return memory is not { SizeBytes: 0 }
             ? await flushing
             : throw new StalledClientException("it had stopped reading, and other clients needed its memory (limits.client-memory)");
+    }
+
+    /// <summary>Writes the bytes for a fast client into a few large buffers. Otherwise the writer would take many small ones.</summary>
+    public static void WriteLarge(PipeWriter writer, ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+        {
+            var room = writer.GetSpan(Math.Min(bytes.Length, LargeBlockBytes / 4));
+            var length = Math.Min(bytes.Length, room.Length);
+            bytes[..length].CopyTo(room);
+            writer.Advance(length);
+            bytes = bytes[length..];
+        }
     }
 
     /// <summary>Writes the rest of an answer, and waits until the client has read nearly all of it, or is disconnected.</summary>
@@ -52,12 +72,14 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
         {
             do
             {
-                var piece = rest[..Math.Min(PieceBytes, rest.Length)];
+                var piece = rest[..Math.Min(rest.Length > PieceBytes && call.IsFast ? FastPieces * PieceBytes : PieceBytes, rest.Length)];
                 rest = rest[piece.Length..];
+                var isLarge = piece.Length > PieceBytes;
+                if (isLarge) WriteLarge(writer, piece.Span);
 
                 // Kestrel flushes after a write, unless the write is empty.
-                var flush = piece.IsEmpty ? writer.FlushAsync(aborted) : writer.WriteAsync(piece, aborted);
-                if (!flush.IsCompleted) flush = WaitAsync(flush, memory ?? call.Memory, time);
+                var flush = piece.IsEmpty || isLarge ? writer.FlushAsync(aborted) : writer.WriteAsync(piece, aborted);
+                if (!flush.IsCompleted) flush = WaitAsync(flush, memory ?? call.Memory, time, piece.Length);
                 var written = await flush;
                 if (written.IsCompleted || written.IsCanceled) return false;
             }

@@ -40,13 +40,16 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
         using var slots = new SemaphoreSlim(MinPending);
         var memory = spare.CreateShare(divisor: 1);
-        var pending = Channel.CreateBounded<Pending>(new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true });
+        var pending = Channel.CreateBounded<Pending>(
+            new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true, AllowSynchronousContinuations = true });
         var reading = ReadAsync(cancellation.Token);
         responses.WriteOptions = s_bufferHint;
         try
         {
             var unflushed = 0;
-            while (await pending.Reader.WaitToReadAsync(cancellation.Token) && pending.Reader.TryRead(out var first))
+
+            // The reading task completes the channel, also after a cancellation.
+            while (await pending.Reader.WaitToReadAsync(CancellationToken.None) && pending.Reader.TryRead(out var first))
             {
                 var (answer, hasSlot) = first;
                 await responses.WriteAsync(await answer);

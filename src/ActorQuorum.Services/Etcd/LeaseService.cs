@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -81,7 +82,9 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
     /// <summary>Returns null if the lease does not exist.</summary>
     private async Task<CommandResult?> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
-        var result = await node.QueryAsync(query, Consistency.Linearizable, cancellationToken);
+        var result = Command.IsForLeader(query) && node is IServedNode served
+            ? await served.QueryInBatchAsync(query, Consistency.Linearizable, requester: null, cancellationToken)
+            : await node.QueryAsync(query, Consistency.Linearizable, cancellationToken);
         return result.Error == Refusal.NoSuchLease.Error ? null : result.OrThrow();
     }
 }

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Calls;
@@ -89,6 +91,7 @@ internal sealed class EncodedBatch : IDisposable
             return true;
         }
 
+        StoredValue.Prefetch<KeyVersion>(CollectionsMarshal.AsSpan(changes));
         using var events = watch.GetEvents(changes).GetEnumerator();
         for (var hasMore = events.MoveNext(); hasMore;)
         {

@@ -11,7 +11,7 @@ namespace ActorQuorum.Server.Watches;
 /// </summary>
 internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider time) : IDisposable
 {
-    private const int MaxIdle = 32;
+    private const int MaxIdle = 8;
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();

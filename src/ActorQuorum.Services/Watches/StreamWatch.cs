@@ -14,8 +14,14 @@ internal sealed class StreamWatch(long id)
 
     private const int MaxBatchValueBytes = 1 << 20;
 
+    /// <summary>A watch that is behind encodes this many changes faster into one buffer than into one array each.</summary>
+    private const int MinSharedChanges = 16;
+
     // Limits the size of a batch, so that the other watches of the stream get their turn.
     private static readonly WatchLimits s_limits = new(MaxChanges, MaxBytes: 64 << 10, MaxListed);
+
+    /// <summary>A batch that is shared is read on another thread, so its fixed cost is higher.</summary>
+    private static readonly WatchLimits s_sharedLimits = s_limits with { MaxBytes = 512 << 10 };
 
     public long Id { get; } = id;
 
@@ -39,6 +45,9 @@ internal sealed class StreamWatch(long id)
 
     public bool IsClosed { get; set; }
 
+    /// <summary>Whether the last batch was a shared one, and more changes follow.</summary>
+    public bool IsCatchingUp { get; set; }
+
     /// <summary>Whether the watch has been up to date, and has not begun a <see cref="Hold"/> since.</summary>
     public bool IsLive { get; set; }
 
@@ -48,13 +57,20 @@ internal sealed class StreamWatch(long id)
     /// <summary>Returns a watch at the same position, which any one thread can read.</summary>
     public StreamWatch Copy() => new(Id) { Changes = Changes.Copy(), WantsPrevious = WantsPrevious, WantsFragments = WantsFragments };
 
-    /// <summary>Reads a batch into an empty list. Of a very large revision, the list gets only the first changes.</summary>
+    /// <summary>Reads a shared batch into an empty list. Of a very large revision, the list gets only the first changes.</summary>
     public WatchState ReadBatch(List<KeyVersion> changes) =>
-        Shorten(changes, Changes.Read(changes, s_limits.MaxChanges, s_limits.MaxBytes, s_limits.MaxListed));
+        Shorten(changes, Changes.Read(changes, s_sharedLimits.MaxChanges, s_sharedLimits.MaxBytes, s_sharedLimits.MaxListed));
 
-    /// <summary>Like <see cref="ReadBatch"/>. Returns null if the read is long, or needs the disk.</summary>
-    public WatchState? TryReadAtOnce(List<KeyVersion> changes) =>
-        Changes.TryReadAtOnce(changes, s_limits) is { } state ? Shorten(changes, state) : null;
+    /// <summary>Like <see cref="ReadBatch"/>. Returns null if the read is long, needs the disk, or has many bytes.</summary>
+    public WatchState? TryReadAtOnce(List<KeyVersion> changes)
+    {
+        var first = Changes.Next;
+        if (Changes.TryReadAtOnce(changes, s_limits) is not { } state) return null;
+        if (state != WatchState.Behind || changes.Count < MinSharedChanges) return Shorten(changes, state);
+        Changes.Next = first;
+        changes.Clear();
+        return null;
+    }
 
     /// <summary>Like <see cref="ReadBatch"/>, but a long read continues on another thread.</summary>
     public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, ReadTurn turn) =>

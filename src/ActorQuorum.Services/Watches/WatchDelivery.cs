@@ -30,7 +30,7 @@ internal sealed class WatchDelivery(
         var isFarBehind = hub.Source.History.Revision - next > StreamWatch.MaxChanges;
         try
         {
-            var state = !isFarBehind && watch.TryReadAtOnce(_changes) is { } read
+            var state = !isFarBehind && !watch.IsCatchingUp && watch.TryReadAtOnce(_changes) is { } read
                 ? await SendListedAsync(watch, next, read)
                 : await SendLongAsync(watch, isFarBehind);
             if (state != WatchState.UpToDate) return state;
@@ -63,6 +63,7 @@ internal sealed class WatchDelivery(
     /// <summary>Returns null if there is no shared batch.</summary>
     private async ValueTask<WatchState?> TrySendSharedAsync(StreamWatch watch, ReadTurn ownTurn)
     {
+        watch.IsCatchingUp = false;
         using var use = batches.Join(hub, watch, isJson: output.Gateway is not null, ownTurn);
 
         // The events of the stream's other watches need not wait for this read.
@@ -71,6 +72,7 @@ internal sealed class WatchDelivery(
         if (watch.Changes.FindEnd() is { } end) return end;
         CheckUser?.Invoke();
         watch.Changes.Next = batch.Next;
+        watch.IsCatchingUp = batch.State == WatchState.Behind;
         for (var at = 0; at < batch.Responses.Count; at++)
         {
             watch.IsQuiet = false;

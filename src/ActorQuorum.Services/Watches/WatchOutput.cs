@@ -17,6 +17,7 @@ internal sealed class WatchOutput
     private readonly CancellationToken _cancellationToken;
     private JsonTranscoder? _json;
     private int _unflushedBytes;
+    private bool _hasLargePieces;
 
     /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
     public WatchOutput(IServerStreamWriter<WatchAnswer> answers, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
@@ -30,6 +31,9 @@ internal sealed class WatchOutput
 
     /// <summary>The memory of the stream, which a client loses if it stalls.</summary>
     public MemoryReservation? Memory { get; init; }
+
+    /// <summary>Tells whether the client is fast.</summary>
+    public ClientCall? Call { get; init; }
 
     public int PieceBytes { get; init; } = SlowClientGuard.PieceBytes;
 
@@ -58,8 +62,9 @@ internal sealed class WatchOutput
         {
             for (var offset = 0; offset < segment.Count;)
             {
-                if (IsFull) await FlushAsync();
-                offset = WritePiece(segment, offset);
+                var isFast = segment.Count >= PieceBytes && Call?.IsFast == true;
+                if (_unflushedBytes >= (isFast ? SlowClientGuard.FastPieces - 1 : 1) * PieceBytes) await FlushAsync();
+                offset = WritePiece(segment, offset, isFast);
             }
         }
 
@@ -90,7 +95,7 @@ internal sealed class WatchOutput
     }
 
     /// <summary>Writes a piece of an event, and returns the offset of the next one.</summary>
-    public int WritePiece(ReadOnlySpan<byte> fields, int offset)
+    public int WritePiece(ReadOnlySpan<byte> fields, int offset, bool isFast = false)
     {
         if (_json is not null)
         {
@@ -99,7 +104,9 @@ internal sealed class WatchOutput
         }
 
         var piece = fields.Slice(offset, Math.Min(PieceBytes, fields.Length - offset));
-        _body.Write(piece);
+        if (isFast) SlowClientGuard.WriteLarge(_body, piece);
+        else _body.Write(piece);
+        _hasLargePieces |= isFast;
         _unflushedBytes += piece.Length;
         return offset + piece.Length;
     }
@@ -116,8 +123,10 @@ internal sealed class WatchOutput
     public async ValueTask FlushAsync()
     {
         if (_unflushedBytes == 0) return;
+        var sizeBytes = _hasLargePieces ? _unflushedBytes : 0;
         _unflushedBytes = 0;
-        var flushed = await SlowClientGuard.WaitAsync(_body.FlushAsync(_cancellationToken), Memory, _time);
+        _hasLargePieces = false;
+        var flushed = await SlowClientGuard.WaitAsync(_body.FlushAsync(_cancellationToken), Memory, _time, sizeBytes);
         if (flushed.IsCompleted) _cancellationToken.ThrowIfCancellationRequested();
     }
 

@@ -32,7 +32,10 @@ internal sealed class WatchService(
             Requester = new StreamClient(call.Client),
         };
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var output = new WatchOutput(answers, call.Body, time, cancellation.Token) { Gateway = call.JsonStream, Memory = call.Memory };
+        var output = new WatchOutput(answers, call.Body, time, cancellation.Token)
+        {
+            Gateway = call.JsonStream, Memory = call.Memory, Call = call,
+        };
         var receiving = ReceiveAsync(requests, stream, cancellation.Token);
         try
         {

@@ -15,6 +15,7 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     private long _upkeepDueAt = long.MaxValue;
     private long _coreDueAt;
     private long _skippedTime;
+    private volatile bool _isQuorumFar;
     private volatile bool _isStorageBusy;
     private volatile bool _isUpkeepBusy;
     private volatile bool _areValuesBeingWritten;
@@ -47,6 +48,9 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
 
     /// <summary>The write to the log that is under way.</summary>
     public Round LogWrite { get; } = new();
+
+    /// <summary>Whether this leader's rounds spend their time in the network, where they can overlap.</summary>
+    public bool IsQuorumFar { get => _isQuorumFar; set => _isQuorumFar = value; }
 
     /// <summary>Whether the StorageActor wants a tick. It says so after each turn, and the ClockActor clears the flag.</summary>
     public bool IsStorageBusy { get => _isStorageBusy; set => _isStorageBusy = value; }

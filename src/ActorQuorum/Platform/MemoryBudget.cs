@@ -108,6 +108,10 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
         return GC.AllocateUninitializedArray<byte>(sizeBytes);
     }
 
+    /// <summary>Like <see cref="AllocateAnswer"/>, but a whole answer can get an <see cref="AnswerBuffer"/>.</summary>
+    public Memory<byte> RentAnswer(int sizeBytes) =>
+        !IsForParts && AnswerBuffer.Suits(sizeBytes) ? AnswerBuffer.Rent(sizeBytes, this) : AllocateAnswer(sizeBytes);
+
     /// <summary>Counts short-lived arrays. Starts a background garbage collection if many large ones have piled up.</summary>
     public void RecordArrays(int sizeBytes, int count)
     {

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Platform;
 
@@ -59,21 +60,11 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         return !IsDamaged;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ulong Varint()
     {
-        ulong value = 0;
-        for (var shift = 0; shift < 70 && _position < _bytes.Length; shift += 7)
-        {
-            var next = _bytes[_position++];
-            value |= (ulong)(next & 0x7F) << (shift & 63);
-            if (next < 0x80)
-            {
-                return value;
-            }
-        }
-
-        IsDamaged = true;
-        return 0;
+        if ((uint)_position >= (uint)_bytes.Length || _bytes[_position] >= 0x80) return ReadLongVarint();
+        return _bytes[_position++];
     }
 
     public long Number() => unchecked((long)Varint());
@@ -103,6 +94,23 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     /// <summary>Skips the current field. A newer client can send fields that this server does not know.</summary>
     public void Skip() => Skip(0);
+
+    private ulong ReadLongVarint()
+    {
+        ulong value = 0;
+        for (var shift = 0; shift < 70 && _position < _bytes.Length; shift += 7)
+        {
+            var next = _bytes[_position++];
+            value |= (ulong)(next & 0x7F) << (shift & 63);
+            if (next < 0x80)
+            {
+                return value;
+            }
+        }
+
+        IsDamaged = true;
+        return 0;
+    }
 
     private void Skip(int depth)
     {

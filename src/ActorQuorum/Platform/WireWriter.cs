@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Platform;
 
@@ -10,7 +11,8 @@ internal ref struct WireWriter(Span<byte> buffer)
 
     public int Position { get; private set; }
 
-    public static int VarintSize(ulong value) => (BitOperations.Log2(value | 1) * 9 + 73) / 64;
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static int VarintSize(ulong value) => ((BitOperations.Log2(value | 1) * 9) + 73) >> 6;
 
     /// <summary>The size of a varint field. Assumes a one-byte tag, so the field number must be below 16.</summary>
     public static int NumberFieldSize(ulong value) => value == 0 ? 0 : 1 + VarintSize(value);
@@ -69,14 +71,12 @@ internal ref struct WireWriter(Span<byte> buffer)
         Position += fields.Length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Varint(ulong value)
     {
-        while (value >= 0x80)
-        {
-            _buffer[Position++] = (byte)(value | 0x80);
-            value >>= 7;
-        }
-
-        _buffer[Position++] = (byte)value;
+        var at = Position;
+        for (; value >= 0x80; value >>= 7) _buffer[at++] = (byte)(value | 0x80);
+        _buffer[at] = (byte)value;
+        Position = at + 1;
     }
 }

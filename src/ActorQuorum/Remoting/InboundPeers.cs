@@ -56,8 +56,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
                     var traffic = peers.GetTraffic(header.From);
                     traffic?.RecordReceived(bytes.Length);
                     traffic?.RecordPath(isOnLane: isBorrowed);
-                    if (isBorrowed && MessageEncoding.KeepsBody(kind)) body = body.ToArray();
-                    var message = MessageEncoding.Decode(kind, header, body);
+                    var message = isBorrowed ? MessageEncoding.DecodeCopy(kind, header, body) : MessageEncoding.Decode(kind, header, body);
                     return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }
             }

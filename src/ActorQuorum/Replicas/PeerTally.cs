@@ -4,6 +4,8 @@ namespace ActorQuorum.Replicas;
 
 internal sealed class PeerTally(MemberId id, string name)
 {
+    private static readonly TimeSpan s_maxRise = TimeSpan.FromMicroseconds(20);
+
     private long _sent;
     private long _dropped;
     private long _round;
@@ -17,6 +19,9 @@ internal sealed class PeerTally(MemberId id, string name)
 
     /// <summary>The number of messages that could not be sent.</summary>
     public long Dropped => Interlocked.Read(ref _dropped);
+
+    /// <summary>The shortest recent round trip. It rises slowly, so that a busy member does not count as a distant one.</summary>
+    public TimeSpan? Distance { get; private set; }
 
     public long ConnectionsLost { get; set; }
 
@@ -32,6 +37,7 @@ internal sealed class PeerTally(MemberId id, string name)
     {
         if (round != _round || round == 0) return;
         _round = 0;
+        Distance = Distance + s_maxRise < now - _sentAt ? Distance + s_maxRise : now - _sentAt;
         seconds?.Record((now - _sentAt).TotalSeconds, Tag);
     }
 }

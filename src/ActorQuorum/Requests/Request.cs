@@ -82,6 +82,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>Whether the caller has given up. A cancellation can overtake a request that is still in the inbox.</summary>
     public bool IsCancelled { get; set; }
 
+    /// <summary>Whether the request is a keep-alive that may wait for the next heartbeat.</summary>
+    public bool IsRoutine { get; set; }
+
     public string? Processor { get; set; }
 
     /// <summary>The most memory that the command can add to the store. Null until the leader has estimated it.</summary>
@@ -104,8 +107,11 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public MemberId SentTo { get; set; }
 
     /// <summary>The status must be read after the request has arrived. The core publishes a term before it votes in that term.</summary>
-    public Forward ToForward(TimeSpan now, CoreStatus core, ulong incarnation) =>
-        Kind != RequestKind.Query ? new(Id, Kind, Outgoing, Deadline - now) { AnswersItself = AnswersItself }
-        : !core.CanWitness ? new(Id, Kind, default, Deadline - now)
-        : new(Id, Kind, default, Deadline - now) { Term = core.Term, Incarnation = incarnation };
+    public Forward ToForward(TimeSpan now, CoreStatus core, ulong incarnation)
+    {
+        var payload = Kind == RequestKind.Query ? default : Outgoing;
+        return IsQuery && core.CanWitness
+            ? new(Id, Kind, payload, Deadline - now) { Term = core.Term, Incarnation = incarnation }
+            : new(Id, Kind, payload, Deadline - now) { AnswersItself = AnswersItself };
+    }
 }

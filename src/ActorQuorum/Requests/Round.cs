@@ -8,6 +8,9 @@ internal sealed class Round
 {
     public static readonly TimeSpan SlowTime = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>A round trip of this length takes longer than the work of a round.</summary>
+    public static readonly TimeSpan FarTime = TimeSpan.FromMilliseconds(2);
+
     private readonly Lock _gate = new();
     private TimeSpan? _beganAt;
     private bool _wasSlow;

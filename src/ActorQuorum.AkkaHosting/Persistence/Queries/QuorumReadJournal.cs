@@ -115,9 +115,8 @@ public sealed class QuorumReadJournal
     /// <returns>The stream.</returns>
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset) => ByTag(_current, null, offset);
 
-    /// <summary>The buffer reads one element ahead, so that the stream completes without further demand.</summary>
-    private static Source<T, NotUsed> ToSource<T>(Func<IAsyncEnumerable<IEnumerable<T>>> pages) =>
-        Source.From(pages).SelectMany(page => page).Buffer(1, OverflowStrategy.Backpressure);
+    private static Source<string, NotUsed> ToSource(Func<IAsyncEnumerable<IEnumerable<string>>> pages) =>
+        Source.FromGraph(new PageSource<string, string>(pages, id => [id]));
 
     /// <summary>Returns the time of a UUID (RFC 9562), or null if it has none.</summary>
     private static long? GetTicks(Guid uuid)
@@ -138,10 +137,13 @@ public sealed class QuorumReadJournal
         return () => queries.ByTagAsync(tag, start);
     }
 
+    private Source<EventEnvelope, NotUsed> ToSource(Func<IAsyncEnumerable<IEnumerable<FoundEvent>>> pages) =>
+        Source.FromGraph(new PageSource<FoundEvent, EventEnvelope>(pages, ToEnvelopes));
+
     private Source<EventEnvelope, NotUsed> ByPersistenceId(SlicedQueries queries, string persistenceId, long from, long to)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
-        return ToSource(() => queries.ByPersistenceIdAsync(persistenceId, from, to)).SelectMany(ToEnvelopes);
+        return ToSource(() => queries.ByPersistenceIdAsync(persistenceId, from, to));
     }
 
     private Source<EventEnvelope, NotUsed> ByTag(SlicedQueries queries, string? tag, Offset? offset) => ToSource(offset switch
@@ -154,7 +156,7 @@ public sealed class QuorumReadJournal
         _ => throw new ArgumentException(
             $"The offset {offset} is not supported: use NoOffset, Sequence, JournalOffset, FromEnd, or a UUID of version 1 or 7.",
             nameof(offset)),
-    }).SelectMany(ToEnvelopes);
+    });
 
     /// <summary>Runs after the buffer, which would drop the event before an unreadable one.</summary>
     internal IEnumerable<EventEnvelope> ToEnvelopes(FoundEvent found)

@@ -3,6 +3,7 @@ using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Election;
@@ -33,6 +34,8 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
 
     /// <summary>The current time minus the skipped ticks, so that an idle node's sleep does not count as a pause.</summary>
     private TimeSpan TickedTime => _context.Now - _context.SkippedTime;
+
+    private Func<MemberId, bool> IsNear => field ??= member => !(node.Tally.FindPeer(member)?.Distance >= Round.FarTime);
 
     protected override void Handle(object message)
     {
@@ -141,6 +144,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         _identity.Check(core, _context.Now);
         _troubles.Check(core, _context.Now);
         _lag.Check(core.CommitIndex, core.Followers, _context.Now);
+        _context.IsQuorumFar = core.Role == Role.Leader && !core.Membership.IsQuorum(IsNear);
     }
 
     private CoreStatus Publish(Effects effects)

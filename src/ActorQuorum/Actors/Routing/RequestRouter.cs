@@ -296,7 +296,7 @@ internal sealed class RequestRouter(
         {
             forElection.Add(new Read(request.Id)
             {
-                CanWait = request.Kind == RequestKind.Lease, Witness = (request.ReplyTo as ReplyToPeer)?.Witness,
+                CanWait = request.IsRoutine, Witness = (request.ReplyTo as ReplyToPeer)?.Witness,
             });
         }
         else if (MembershipChange.TryDecode(request.Payload.Span, out var change))

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Durability.Tables;
 
@@ -92,15 +93,20 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
 
     public readonly int Position => _at;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public long Number()
     {
-        var number = 0L;
-        for (var shift = 0; ; shift += 7)
+        var at = _at;
+        var next = _bytes[at++];
+        long number = next & 0x7f;
+        for (var shift = 7; next >= 0x80; shift += 7)
         {
-            var next = _bytes[_at++];
+            next = _bytes[at++];
             number |= (long)(next & 0x7f) << shift;
-            if (next < 0x80) return number;
         }
+
+        _at = at;
+        return number;
     }
 
     public long Signed()

@@ -16,6 +16,11 @@ internal abstract class ValueSource
     /// <param name="keeps">Whether to cache the value. A scan of the whole store would displace the values that are in use.</param>
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
     public abstract void Read(StoredValue value, Span<byte> into, bool keeps);
+
+    /// <summary>Brings the beginnings of cached values near the processor, all at once.</summary>
+    public virtual void Prefetch(ReadOnlySpan<long> locations)
+    {
+    }
 }
 
 /// <summary>
@@ -24,6 +29,12 @@ internal abstract class ValueSource
 /// </summary>
 internal abstract class StoredValue
 {
+    private const int PrefetchedValues = 32;
+
+    /// <summary>A value of this size keeps the array of its command, if it nearly fills it.</summary>
+    private const int LargeBytes = 16 << 10;
+    private const int SlackDivisor = 16;
+
     /// <summary>The bytes, the <see cref="ValueSource"/> that has them, or the value whose bytes this one shares.</summary>
     private volatile object _holder;
     private long _location;
@@ -62,6 +73,28 @@ internal abstract class StoredValue
 
     /// <summary>The bytes, or their source.</summary>
     private object Holder => _holder is var holder && holder is StoredValue origin ? origin._holder : holder;
+
+    /// <summary>Prepares the reading of many values. Each would otherwise wait twice for the main memory.</summary>
+    public static void Prefetch<T>(ReadOnlySpan<T> values)
+        where T : StoredValue
+    {
+        Span<long> locations = stackalloc long[PrefetchedValues];
+        while (values.Length > 1)
+        {
+            var group = values[..Math.Min(values.Length, PrefetchedValues)];
+            values = values[group.Length..];
+            ValueSource? source = null;
+            var count = 0;
+            foreach (var value in group)
+            {
+                if (value._holder is not ValueSource holder) continue;
+                source = holder;
+                locations[count++] = value._location;
+            }
+
+            source?.Prefetch(locations[..count]);
+        }
+    }
 
     public virtual bool IsSame(StoredValue? other) => ReferenceEquals(this, other);
 
@@ -109,12 +142,13 @@ internal abstract class StoredValue
         owner._holder = source;
     }
 
-    /// <summary>Copies the bytes, unless they fill a whole array. A part of an array would keep the rest in memory.</summary>
+    /// <summary>Copies the bytes, unless they fill their array. A part of an array would keep the rest in memory.</summary>
     /// <param name="bytes">The value.</param>
     /// <param name="sharesArray">Whether to keep a part without copying it. It must start within the first 64 KiB.</param>
     protected void Initialize(ReadOnlyMemory<byte> bytes, bool sharesArray)
     {
-        var isKept = MemoryMarshal.TryGetArray(bytes, out var part) && (sharesArray || part.Array?.Length == bytes.Length);
+        var slackBytes = bytes.Length < LargeBytes ? 0 : Math.Min(bytes.Length / SlackDivisor, ushort.MaxValue);
+        var isKept = MemoryMarshal.TryGetArray(bytes, out var part) && (sharesArray || part.Array?.Length <= bytes.Length + slackBytes);
         (_holder, _start) = isKept ? (part.Array!, checked((ushort)part.Offset)) : (bytes.ToArray(), default);
         ValueLength = bytes.Length;
     }

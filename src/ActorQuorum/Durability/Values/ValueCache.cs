@@ -1,4 +1,6 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace ActorQuorum.Durability.Values;
 
@@ -16,6 +18,8 @@ internal sealed class ValueCache
     private const int MinBlocks = 16;
     private const int MaxBlockBytes = 2 << 20;
     private const int SlotBytes = 16;
+    private const int LineBytes = 64;
+    private const int PrefetchedBytes = 2 * LineBytes;
 
     /// <summary>A location can be in one of this many adjacent slots.</summary>
     private const int Ways = 8;
@@ -66,6 +70,27 @@ internal sealed class ValueCache
         finally
         {
             _gate.Exit();
+        }
+    }
+
+    /// <summary>Asks the processor for the slots of several values, and then for their first bytes. The loads of a step overlap.</summary>
+    public unsafe void Prefetch(ReadOnlySpan<long> locations)
+    {
+        if (!Sse.IsSupported) return;
+
+        // A prefetch is only a hint, so it does no harm if the collector moves the array.
+        var slots = _slots;
+        foreach (var location in locations)
+        {
+            var ways = (byte*)Unsafe.AsPointer(ref GetWays(slots, location)[0]);
+            for (var at = 0; at <= Ways * SlotBytes; at += LineBytes) Sse.Prefetch0(ways + at);
+        }
+
+        foreach (var location in locations)
+        {
+            if (Find(location) is var position && position < _start) continue;
+            var value = (byte*)Unsafe.AsPointer(ref GetBytes(position, 1)[0]);
+            for (var at = 0; at <= PrefetchedBytes; at += LineBytes) Sse.Prefetch0(value + at);
         }
     }
 
@@ -120,8 +145,10 @@ internal sealed class ValueCache
 
     private Span<byte> GetBytes(long position, int length)
     {
-        var (block, offset) = Math.DivRem(position, _blockBytes);
-        return (_blocks[block % _blocks.Length] ??= new byte[_blockBytes]).AsSpan((int)offset, length);
+        // Dividing 64 bits by a variable takes longer than copying a small value.
+        var block = _blockBytes == MaxBlockBytes ? position / MaxBlockBytes : position / _blockBytes;
+        var at = block <= uint.MaxValue ? (uint)block % (uint)_blocks.Length : block % _blocks.Length;
+        return (_blocks[at] ??= new byte[_blockBytes]).AsSpan((int)(position - (block * _blockBytes)), length);
     }
 
     private void Append(long location, ReadOnlySpan<byte> value)

@@ -77,6 +77,8 @@ internal sealed class ValueStore : ValueSource, IDisposable
         }
     }
 
+    public override void Prefetch(ReadOnlySpan<long> locations) => Cache.Prefetch(locations);
+
     /// <summary>Reads a value that a snapshot file refers to.</summary>
     /// <exception cref="ValueUnavailableException">The value is damaged, or the node has stopped.</exception>
     public void Read(long location, uint crc, Span<byte> into)

@@ -11,6 +11,9 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     /// <summary>A flush after this many bytes is short, so the log's flush does not wait long behind it.</summary>
     public const int FlushBytes = 4 << 20;
 
+    /// <summary>A value of this size is written from where it is, and is cached only when it is read.</summary>
+    private const int LargeBytes = 64 << 10;
+
     private readonly List<ValueFile> _held = [];
     private ValueFile? _file;
     private long _fileLimit;
@@ -21,10 +24,10 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     {
         var size = batch.Sum(item => item.Bytes.Length);
         if (size == 0) return true;
-        if (store.Files.GetFreeBytes() - size < store.Options.ReserveBytes || Append(batch, size) is not { } location) return false;
+        if (store.Files.GetFreeBytes() - size < store.Options.ReserveBytes || Append(batch) is not { } location) return false;
         foreach (var (value, bytes) in batch)
         {
-            if (caches) store.Cache.Add(location, bytes.Span);
+            if (caches && bytes.Length < LargeBytes) store.Cache.Add(location, bytes.Span);
             value.MoveTo(store, location);
             location += bytes.Length;
         }
@@ -66,18 +69,11 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         _held.Clear();
     }
 
-    private long? Append(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch, int size)
+    private long? Append(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch)
     {
-        var buffer = BufferPool.Rent(size);
+        var buffer = BufferPool.Rent(batch.Sum(item => item.Bytes.Length < LargeBytes ? item.Bytes.Length : 0));
         try
         {
-            var filled = 0;
-            foreach (var (_, bytes) in batch)
-            {
-                bytes.CopyTo(buffer.AsMemory(filled));
-                filled += bytes.Length;
-            }
-
             if (_file is null)
             {
                 _fileLimit = store.GetFileLimit();
@@ -85,7 +81,22 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
             }
 
             var location = ValueFiles.ToLocation(_file.Number, _file.SizeBytes);
-            _file.Writing!.Append(buffer.AsSpan(0, size));
+            var filled = 0;
+            foreach (var (_, bytes) in batch)
+            {
+                if (bytes.Length < LargeBytes)
+                {
+                    bytes.CopyTo(buffer.AsMemory(filled));
+                    filled += bytes.Length;
+                    continue;
+                }
+
+                if (filled > 0) _file.Writing!.Append(buffer.AsSpan(0, filled));
+                _file.Writing!.Append(bytes.Span);
+                filled = 0;
+            }
+
+            if (filled > 0) _file.Writing!.Append(buffer.AsSpan(0, filled));
             return location;
         }
         catch (DiskFullException)

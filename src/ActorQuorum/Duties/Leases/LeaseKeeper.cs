@@ -22,6 +22,9 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     /// <summary>The maximum number of expiry commands per tick. This allows ten times etcd's rate of lease expirations.</summary>
     private const int ExpiriesPerTick = 10;
 
+    /// <summary>With this many leases, a round for each regular renewal would keep the members busy.</summary>
+    private const int ManyLeases = 1000;
+
     private static readonly Hold s_waitForLog = new(QuorumError.NoLeader, Reason: null, CanWait: true);
 
     private readonly LeaseClock _leases = new();
@@ -74,9 +77,10 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     {
         if (!context.IsLeading) return null;
         if (request.Kind != RequestKind.Lease) return null;
-        var mustWait = !KeepsLeases || (ReadId(request, out var kind) is { } id
-            && RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded);
-        return mustWait ? s_waitForLog : null;
+        if (!KeepsLeases) return s_waitForLog;
+        if (ReadId(request, out var kind) is not { } id) return null;
+        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= ManyLeases && _leases.IsRenewalRegular(id, context.Now);
+        return RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded ? s_waitForLog : null;
     }
 
     /// <summary>Called when a command goes to the core.</summary>

@@ -60,6 +60,9 @@ internal readonly ref struct ReadMeter
         if (t_spent + steps > t_limit) Extend(t_spent + steps);
     }
 
+    /// <summary>Announces likely bytes. A wrong guess can only take the read off a shared thread.</summary>
+    public static void GuessBytes(long sizeBytes) => Expect(Math.Min(sizeBytes / BytesPerStep, SharedSteps));
+
     /// <summary>Lets the rest of the read run where it is. Use it for work that has a small limit of its own.</summary>
     public static void Excuse() => t_limit = long.MaxValue;
 

@@ -14,6 +14,9 @@ namespace ActorQuorum.Remoting.Messages;
 /// </summary>
 internal static class BatchEncoding
 {
+    /// <summary>The entries of a message up to this size share one array.</summary>
+    private const int MaxSharedBytes = 64 << 10;
+
     private const uint Length = (uint)WireType.Length;
     private const uint EntryTag = 6 << 3 | Length;
 
@@ -87,6 +90,15 @@ internal static class BatchEncoding
         {
             Session = session, Founding = founding,
         };
+    }
+
+    /// <summary>Like <see cref="ReadAppend"/>, for a body that may change. A large value can keep the array of its entry.</summary>
+    public static AppendEntries CopyAppend(in MessageHeader header, ReadOnlyMemory<byte> body)
+    {
+        if (body.Length <= MaxSharedBytes) return ReadAppend(header, body.ToArray());
+        var append = ReadAppend(header, body);
+        var entries = ImmutableArray.CreateRange(append.Entries, entry => entry with { Payload = entry.Payload.ToArray() });
+        return append with { Entries = entries };
     }
 
     /// <summary>Copies the payload. A request can wait a long time, and must not keep the rest of its batch in memory.</summary>

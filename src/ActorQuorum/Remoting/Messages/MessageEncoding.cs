@@ -77,8 +77,9 @@ internal static partial class MessageEncoding
         return manifest.Length == 2 ? Encoding.ASCII.GetString(manifest) : "";
     }
 
-    /// <summary>Whether a decoded message of this kind refers to the bytes of its body.</summary>
-    public static bool KeepsBody(string kind) => kind == "AE";
+    /// <summary>Like <see cref="Decode"/>, but the message does not refer to the body.</summary>
+    public static PeerMessage DecodeCopy(string kind, in MessageHeader header, ReadOnlyMemory<byte> body) =>
+        kind == "AE" ? new Consensus(BatchEncoding.CopyAppend(header, body)) : Decode(kind, header, body);
 
     /// <summary>Encodes a header. The result can be reused for all messages to the same receiver.</summary>
     public static byte[] EncodeHeader(in MessageHeader header)

@@ -17,7 +17,12 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     // The first frame is Akka's handshake, which contains only an address and a uid.
     private const int FirstFrameLimitBytes = 4 << 10;
 
+    /// <summary>A buffer up to this size stays for a number of reads, because more large frames are likely.</summary>
+    private const int MaxKeptBytes = 1 << 20;
+    private const int MaxOversizedReads = 32;
+
     private byte[] _buffer = [];
+    private int _oversizedReads;
     private int _start;
     private int _end;
 
@@ -97,7 +102,9 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         var waiting = _end - _start;
         var size = Math.Max(InitialBytes, (int)BitOperations.RoundUpToPowerOf2((uint)waiting + (InitialBytes / 2)));
         var old = _buffer;
-        if (old.Length < size || old.Length > size * 2L) _buffer = BufferPool.Rent(size);
+        _oversizedReads = old.Length > size * 2L && _end <= old.Length / 4 ? _oversizedReads + 1 : 0;
+        var shrinks = old.Length > size * 2L && (old.Length > MaxKeptBytes || _oversizedReads > MaxOversizedReads);
+        if (old.Length < size || shrinks) _buffer = BufferPool.Rent(size);
         if (_start > 0 || old != _buffer) old.AsSpan(_start, waiting).CopyTo(_buffer);
         (_start, _end) = (0, waiting);
         if (old != _buffer && old.Length > 0) BufferPool.Return(old);

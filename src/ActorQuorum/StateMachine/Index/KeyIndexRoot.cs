@@ -90,8 +90,12 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public int Count(KeyInterval interval)
     {
         if (interval.IsSingle) return TryFind(interval.Start.Span, out _) ? 1 : 0;
-        var end = interval.IsOpen ? Live : CountBelow(interval.RangeEnd.Span);
-        return Math.Max(0, end - CountBelow(interval.Start.Span));
+        if (interval.IsOpen) return Math.Max(0, Live - Node.CountBelow(interval.Start.Span) - Older.CountBelow(interval.Start.Span));
+        var inTree = Node.CountBelow(interval.RangeEnd.Span) - Node.CountBelow(interval.Start.Span);
+        if (Older.IsEmpty || Older.Gaps.Contains(interval)) return Math.Max(0, inTree);
+        var inOlder = Older.CountBelow(interval.RangeEnd.Span) - Older.CountBelow(interval.Start.Span);
+        if (inOlder == 0) Older.Gaps.Add(interval);
+        return Math.Max(0, inTree + inOlder);
     }
 
     /// <summary>Undoes the later changes, unless there are more changes than keys.</summary>
@@ -113,6 +117,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     {
         if (Older.IsEmpty) return new(this, interval, revision);
         if (interval.IsSingle) return new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : []);
+        if (revision == Newest && Older.Gaps.Contains(interval)) return new(this, interval, revision);
         var keys = KeyRange.Of(interval);
         return new(revision == Newest ? Runs.ScanNewest(keys) : Runs.ScanAt(keys, revision));
     }
@@ -142,6 +147,4 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         found = version is null ? default : new(version.Key, version);
         return version is { IsLive: true };
     }
-
-    private int CountBelow(ReadOnlySpan<byte> key) => Node.CountBelow(key) + Older.CountBelow(key);
 }

@@ -16,6 +16,9 @@ internal ref struct LiveKeys
 
     private readonly KeyInterval _interval;
     private readonly long _revision;
+
+    /// <summary>A later put can replace a live version in a frozen tree.</summary>
+    private readonly long _lastVisible;
     private readonly IEnumerator<KeyVersion?>? _merged;
     private Path _path;
     private int _depth;
@@ -34,6 +37,7 @@ internal ref struct LiveKeys
     {
         _interval = interval;
         _revision = revision;
+        _lastVisible = root.HidesLaterPuts ? root.Revision : long.MaxValue;
         var node = root.Node;
         while (node is IndexBranch branch)
         {
@@ -89,7 +93,7 @@ internal ref struct LiveKeys
                 return false;
             }
 
-            _found = IsNewest ? slot.Newest : FindOld(slot.Newest);
+            _found = IsNewest ? slot.Newest.At(_lastVisible) : FindOld(slot.Newest);
         }
         while (_found is not { IsLive: true });
 

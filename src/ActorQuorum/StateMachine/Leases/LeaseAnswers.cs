@@ -45,7 +45,7 @@ internal static class LeaseAnswers
         foreach (var key in keys) size += WireWriter.LengthFieldSize(key.Length);
         if (!KeyValueAnswer.TryAllocate(size, memory, out var payload)) return new(size, default);
         using var charge = new KeyValueAnswer.Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         foreach (var key in keys) writer.Bytes(5, key);
         return new(size, payload);
     }
@@ -57,7 +57,7 @@ internal static class LeaseAnswers
         foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));
         if (!KeyValueAnswer.TryAllocate(size, memory, out var payload)) return new(size, default);
         using var charge = new KeyValueAnswer.Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         foreach (var lease in leases.All)
         {
             writer.Length(2, WireWriter.NumberFieldSize((ulong)lease.Id));

@@ -35,6 +35,8 @@ internal sealed class LeaseClock
     /// <summary>The time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
     private const long MinRecordedTtlSeconds = 5;
 
+    private static readonly TimeSpan s_regularPause = TimeSpan.FromSeconds(1);
+
     private readonly Dictionary<long, Countdown> _leases = [];
     private readonly PriorityQueue<Countdown, TimeSpan> _queue = new();
 
@@ -81,6 +83,11 @@ internal sealed class LeaseClock
         (lease.Deadline, lease.WasRenewed) = (now + lease.Ttl, true);
         return lease.IsBeingRecorded || lease.Recorded > TimeSpan.Zero ? LeaseState.Recorded : LeaseState.Alive;
     }
+
+    /// <summary>Whether a renewal seems to come from its client's timer, and leaves the holder plenty of time.</summary>
+    public bool IsRenewalRegular(long id, TimeSpan now) =>
+        _leases.TryGetValue(id, out var lease) && lease.Deadline - now is var left && left >= lease.Ttl / 3
+        && (lease.Ttl - left >= s_regularPause || lease.Ttl - left >= lease.Ttl / 4);
 
     public LeaseState Find(long id, TimeSpan now, out long ttlSeconds, out TimeSpan remaining)
     {

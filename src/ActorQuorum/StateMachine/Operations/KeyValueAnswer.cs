@@ -1,4 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
@@ -32,7 +34,7 @@ internal static class KeyValueAnswer
         }
 
         using var charge = new Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         Write(ref writer, 2, previous, keysOnly: false);
         return new EncodedAnswer(size, payload);
     }
@@ -56,7 +58,7 @@ internal static class KeyValueAnswer
         }
 
         using var charge = new Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         writer.Number(2, deleted);
         using var writing = fields.WantsPrevious ? root.Scan(fields.Interval) : default;
         while (fields.WantsPrevious && writing.MoveNext())
@@ -76,7 +78,7 @@ internal static class KeyValueAnswer
         }
 
         using var charge = new Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         Write(ref writer, 2, slot, keysOnly);
         writer.Number(4, 1);
         return new EncodedAnswer(size, payload);
@@ -91,7 +93,9 @@ internal static class KeyValueAnswer
         var hasMore = selected < count && !fields.CountOnly;
         var size = GetTrailerSize(hasMore, count);
         var remaining = selected;
-        ReadMeter.Expect(selected);
+
+        // Each key is visited twice.
+        ReadMeter.Expect(2L * selected);
 
         // Decoding a page from the index files twice would cost more than keeping it.
         var page = root.HasFiles && selected <= MaxPageKeys ? new List<KeyVersion>(selected) : null;
@@ -102,6 +106,7 @@ internal static class KeyValueAnswer
             if ((keyBytes += sizing.Current.Key.Length) > MaxPageKeyBytes) page = null;
             page?.Add(sizing.Current.Newest);
             size += GetSize(sizing.Current, fields.KeysOnly);
+            if (remaining == selected) ReadMeter.GuessBytes(size * selected);
             if (size > sizeLimitBytes)
             {
                 return null;
@@ -114,7 +119,8 @@ internal static class KeyValueAnswer
         }
 
         using var charge = new Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
+        if (!fields.KeysOnly) StoredValue.Prefetch<KeyVersion>(CollectionsMarshal.AsSpan(page));
         remaining = selected;
         using var writing = page is null ? root.Scan(fields.Interval, revision) : new(page);
         for (; remaining > 0 && writing.MoveNext(); remaining--)
@@ -147,7 +153,7 @@ internal static class KeyValueAnswer
         }
 
         using var charge = new Charge(payload, memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         foreach (var version in selected)
         {
             Write(ref writer, 2, new(version.Key, version), keysOnly);
@@ -158,9 +164,9 @@ internal static class KeyValueAnswer
     }
 
     /// <summary>Allocates the array for a response. Returns false if no caller is waiting or if there is not enough memory.</summary>
-    public static bool TryAllocate(long sizeBytes, [NotNullWhen(true)] MemoryBudget? memory, out byte[] payload)
+    public static bool TryAllocate(long sizeBytes, [NotNullWhen(true)] MemoryBudget? memory, out Memory<byte> payload)
     {
-        payload = [];
+        payload = default;
         ReadMeter.SpendBytes(sizeBytes);
         if (memory is null || !memory.TryTakeAnswer(sizeBytes))
         {
@@ -169,7 +175,7 @@ internal static class KeyValueAnswer
 
         try
         {
-            payload = memory.AllocateAnswer((int)sizeBytes);
+            payload = memory.RentAnswer((int)sizeBytes);
             return true;
         }
         catch (OutOfMemoryException)
@@ -217,7 +223,7 @@ internal static class KeyValueAnswer
     /// Releases the memory reservation when a response is finished, or when one of its values cannot be read. The sender accounts for the
     /// memory of a finished response.
     /// </summary>
-    internal readonly ref struct Charge(byte[] payload, MemoryBudget? memory)
+    internal readonly ref struct Charge(Memory<byte> payload, MemoryBudget? memory)
     {
         public void Dispose() => memory?.ReturnAnswer(payload.Length);
     }

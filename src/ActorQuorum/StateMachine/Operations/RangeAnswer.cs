@@ -13,6 +13,9 @@ internal static class RangeAnswer
     /// <summary>Additional room for a sort with a limit, so that a small limit does not sort after every few keys.</summary>
     private const int SpareKeys = 256;
 
+    private const int MaxKeptKeys = 256;
+    private const int MaxKeptKeyBytes = 1 << 10;
+
     /// <summary>Returns the response, or null if it would be too large.</summary>
     /// <remarks>
     /// A query gives up if the budget has no room for the collected keys. A command goes on, because every member must find the same size.
@@ -44,9 +47,15 @@ internal static class RangeAnswer
         IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
     {
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
+
+        // A short range is kept, because scanning the index files twice would cost more.
+        var isShort = root.HasFiles && revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxKeptKeys;
+        List<KeyVersion>? kept = isShort ? [] : null;
         foreach (var slot in root.Scan(fields.Interval, revision))
         {
             count++;
+            if (slot.Key.Length > MaxKeptKeyBytes) kept = null;
+            kept?.Add(slot.Newest);
             if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
             matches++;
             if (root.HasFiles) loadedBytes += root.Sizes.Measure(slot.Newest, withKey: true).Keys;
@@ -72,7 +81,8 @@ internal static class RangeAnswer
         if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(isQuery ? workBytes : sizeBytes, default);
         try
         {
-            var found = Collect(root, fields, revision, new KeyVersion[capacity], isLimitedFirst);
+            using var scan = kept is null ? root.Scan(fields.Interval, revision) : new(kept);
+            var found = Collect(scan, fields, new KeyVersion[capacity], isLimitedFirst);
             if (isSorted) VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
             if (hasMore && found.Length > fields.Limit) found = found[..(int)fields.Limit];
             return KeyValueAnswer.Range(found, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
@@ -84,11 +94,9 @@ internal static class RangeAnswer
     }
 
     /// <summary>Collects the keys that can be in the response. Whenever the buffer is full, it drops those beyond the limit.</summary>
-    private static Span<KeyVersion> Collect(
-        IKeyReader root, in RangeFields fields, long revision, KeyVersion[] found, bool isLimitedFirst)
+    private static Span<KeyVersion> Collect(LiveKeys scan, in RangeFields fields, KeyVersion[] found, bool isLimitedFirst)
     {
         var filled = 0;
-        using var scan = root.Scan(fields.Interval, revision);
         while (found.Length > 0 && scan.MoveNext())
         {
             if (IsOutOfBounds(scan.Current.Newest, fields)) continue;

@@ -138,10 +138,10 @@ internal ref struct RequestCost
         if (!interval.IsSingle) _ranges++;
         try
         {
-            if (_index.HasFiles && !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft)
-                && _index.Count(interval) > _keysLeft)
-                return false;
-            return TryScan(interval, limit, readsValues, revision);
+            var isCounted = _index.HasFiles && !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
+            var count = isCounted ? _index.Count(interval) : (int?)null;
+            if (count > _keysLeft) return false;
+            return count == 0 ? _bytesLeft >= 0 : TryScan(interval, limit, readsValues, revision);
         }
         catch (ValueUnavailableException) when (!ScansHistory)
         {

@@ -97,7 +97,7 @@ internal sealed class TxnAnswer : IDisposable
     {
         if (_parts is null || !KeyValueAnswer.TryAllocate(_sizeBytes, _memory, out var payload)) return new(_sizeBytes, default);
         using var charge = new KeyValueAnswer.Charge(payload, _memory);
-        var writer = new WireWriter(payload);
+        var writer = new WireWriter(payload.Span);
         writer.Number(SucceededField, _isSuccess ? 1UL : 0);
         var contentCount = 0;
         foreach (var part in _parts)

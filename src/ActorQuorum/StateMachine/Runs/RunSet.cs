@@ -46,6 +46,9 @@ internal sealed class RunSet
     /// <summary>A cache for lookups. Use it only on the layers of an index, and not on a temporary set.</summary>
     public FoundKeys Found => field ??= new(this);
 
+    /// <inheritdoc cref="Found"/>
+    public EmptyRanges Gaps => field ??= new();
+
     public bool IsEmpty => All.IsEmpty;
 
     public bool HasRemovals { get; }

@@ -1,0 +1,63 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals;
+
+/// <summary>
+/// Lets many callers share one linearizable read of a range. A caller gets only a read that begins after its call, so the answer is as
+/// current as its own would be. Callers must not change the answer.
+/// </summary>
+internal sealed class SharedRead(QuorumStore store, KeyInterval keys)
+{
+    private readonly Lock _gate = new();
+    private TaskCompletionSource<(RangeResponse Response, long Revision)>? _next;
+    private bool _isReading;
+
+    public Task<(RangeResponse Response, long Revision)> ReadAsync(CancellationToken cancellationToken)
+    {
+        Task<(RangeResponse, long)> answer;
+        bool wasReading;
+        lock (_gate)
+        {
+            answer = (_next ??= new(Scheduler.ContinueLater)).Task;
+            wasReading = _isReading;
+            _isReading = true;
+        }
+
+        if (!wasReading) Scheduler.Detach(static shared => shared.RunAsync(), this);
+        return answer.WaitAsync(cancellationToken);
+    }
+
+    private async Task RunAsync()
+    {
+        while (TakeNext() is { } callers)
+        {
+            try
+            {
+                callers.SetResult(await store.RangeAsync(StoreReader.Request(keys, 0), CancellationToken.None).AnyContext());
+            }
+#pragma warning disable CA1031 // The callers get the exception.
+            catch (Exception failure)
+#pragma warning restore CA1031
+            {
+                callers.SetException(failure);
+
+                // All callers may have left.
+                _ = callers.Task.Exception;
+            }
+        }
+    }
+
+    private TaskCompletionSource<(RangeResponse Response, long Revision)>? TakeNext()
+    {
+        lock (_gate)
+        {
+            var callers = _next;
+            _next = null;
+            _isReading = callers is not null;
+            return callers;
+        }
+    }
+}

@@ -1,0 +1,48 @@
+using System.Buffers;
+using System.Collections.Concurrent;
+
+namespace ActorQuorum.Server.Buffers;
+
+/// <summary>The free buffers of one size, for all connections.</summary>
+/// <param name="blocks">The size of a buffer, in units of <see cref="ConnectionMemory.BlockBytes"/>.</param>
+/// <param name="keptBytes">The size of the free buffers that it keeps.</param>
+/// <param name="minKept">The lowest number of those.</param>
+/// <param name="maxKept">The highest number of those.</param>
+internal sealed class BlockPool(int blocks, long keptBytes, int minKept, int maxKept)
+{
+    private readonly ConcurrentQueue<Block> _free = [];
+    private readonly long _maxFree = Math.Clamp(keptBytes / blocks / ConnectionMemory.BlockBytes, minKept, maxKept);
+    private int _freeCount;
+
+    public int Blocks => blocks;
+
+    public IMemoryOwner<byte> Rent(ConnectionMemory owner)
+    {
+        if (_free.TryDequeue(out var block)) Interlocked.Decrement(ref _freeCount);
+        else block = new(this);
+        block.Owner = owner;
+        return block;
+    }
+
+    private void Keep(Block block)
+    {
+        if (Volatile.Read(ref _freeCount) >= _maxFree) return;
+        Interlocked.Increment(ref _freeCount);
+        _free.Enqueue(block);
+    }
+
+    private sealed class Block(BlockPool pool) : IMemoryOwner<byte>
+    {
+        public ConnectionMemory? Owner { get; set; }
+
+        public Memory<byte> Memory { get; } = new byte[pool.Blocks * ConnectionMemory.BlockBytes];
+
+        public void Dispose()
+        {
+            if (Owner is not { } owner) return;
+            Owner = null;
+            owner.OnReturned(pool.Blocks);
+            pool.Keep(this);
+        }
+    }
+}

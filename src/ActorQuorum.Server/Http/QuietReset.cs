@@ -1,0 +1,58 @@
+using System.Buffers;
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+
+namespace ActorQuorum.Server.Http;
+
+/// <summary>
+/// Turns the reset of a stream into the end of its requests. etcd's client resets a stream after a single keep-alive, and passing an
+/// exception through all layers would cost more than the keep-alive.
+/// </summary>
+internal sealed class QuietReset(PipeReader body) : PipeReader, IRequestBodyPipeFeature
+{
+    public bool WasReset { get; private set; }
+
+    PipeReader IRequestBodyPipeFeature.Reader => this;
+
+    private static ReadResult End => new(ReadOnlySequence<byte>.Empty, isCanceled: false, isCompleted: true);
+
+    public static QuietReset Install(HttpContext context)
+    {
+        var reader = new QuietReset(context.Request.BodyReader);
+        context.Features.Set<IRequestBodyPipeFeature>(reader);
+        return reader;
+    }
+
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
+    {
+        try
+        {
+            return WasReset ? End : await body.ReadAsync(cancellationToken);
+        }
+        catch (IOException)
+        {
+            WasReset = true;
+            return End;
+        }
+    }
+
+    public override bool TryRead(out ReadResult result)
+    {
+        result = End;
+        return WasReset || body.TryRead(out result);
+    }
+
+    public override void AdvanceTo(SequencePosition consumed) => AdvanceTo(consumed, consumed);
+
+    public override void AdvanceTo(SequencePosition consumed, SequencePosition examined)
+    {
+        if (!WasReset) body.AdvanceTo(consumed, examined);
+    }
+
+    public override void CancelPendingRead() => body.CancelPendingRead();
+
+    public override void Complete(Exception? exception = null) => body.Complete(exception);
+}
