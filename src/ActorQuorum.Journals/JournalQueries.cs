@@ -215,7 +215,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Reads the eras, the last write and the share at one revision.</summary>
     private async Task<(RangeResponse Found, long Revision)> ReadEndAsync(CancellationToken cancellationToken)
     {
-        var reader = SharedEnd is { } shared ? new(store, waitsForQuorum: isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
+        var reader = SharedEnd is { } shared ? new(store, isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
         var (found, revision) = await reader.RangeAsync(StoreReader.Request(GetEnd(keys), 0), cancellationToken).AnyContext();
         if (CheckShare is { } check) await check(found, cancellationToken).AnyContext();
         return (found, revision);

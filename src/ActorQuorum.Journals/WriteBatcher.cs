@@ -11,7 +11,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
     public const int MaxBatchBytes = 256 << 10;
 
     private const int MaxSenders = 4;
-    private const int LongQueue = 64;
+    private const int LongQueue = 128;
     private const long MaxQueuedBytes = 256 << 20;
 
     private readonly Queue<RecordWrite> _queue = new();

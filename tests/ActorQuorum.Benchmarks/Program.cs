@@ -1,5 +1,6 @@
 using ActorQuorum.Benchmarks;
 using ActorQuorum.Benchmarks.Harness;
+using ActorQuorum.Benchmarks.Workloads;
 
 const string Usage = """
     usage: dotnet run -c Release --project tests/ActorQuorum.Benchmarks -- BENCHMARK
@@ -26,6 +27,8 @@ const string Usage = """
       etcd [ROUNDS [put|get]]
                            etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
       rounds [AQ]          the puts, processor time and thread switches of a round, with 1 to 512 clients, and the formula that fits
+      workloads ROUNDS AQ [NAME...]
+                           19 kinds of work in a filled store, such as lists, watches, locks and large values, relative to etcd
       callers [ROUNDS [AQ]]
                            puts and gets of 64 callers of one QuorumClient, on etcd and ActorQuorum (default 9 rounds)
       start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
@@ -44,7 +47,7 @@ const string Usage = """
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except compare, start, growth, events, clusters, singleton and attack
+      all                  everything except compare, workloads, start, growth, events, clusters, singleton and attack
     """;
 
 switch (args)
@@ -93,6 +96,7 @@ switch (args)
     case ["etcd", var rounds]: await EtcdBenchmark.RunAsync(Number(rounds)); return 0;
     case ["etcd", var rounds, var kind]: await EtcdBenchmark.RunAsync(Number(rounds), kind); return 0;
     case ["rounds", .. { Length: < 2 } program]: await RoundBenchmark.RunAsync(program.FirstOrDefault()); return 0;
+    case ["workloads", var rounds, var program, .. var names]: await WorkloadBenchmark.RunAsync(Number(rounds), program, names); return 0;
     case ["callers"]: await CallerBenchmark.RunAsync(9); return 0;
     case ["callers", var rounds, .. { Length: < 2 } program]:
         await CallerBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());

@@ -11,7 +11,7 @@ namespace ActorQuorum.Requests;
 internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forward forward) : IReplyTo
 {
     public ReadWitness? Witness =>
-        forward is { Kind: RequestKind.Query, Term: > 0 } ? new(follower, forward.Incarnation, forward.Term) : null;
+        forward is { Kind: RequestKind.Query or RequestKind.Lease, Term: > 0 } ? new(follower, forward.Incarnation, forward.Term) : null;
 
     public void Answer(CommandResult result) => Answer(result, index: 0, isFromEntry: false);
 

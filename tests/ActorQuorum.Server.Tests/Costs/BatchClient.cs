@@ -12,6 +12,7 @@ internal sealed class BatchClient : IDisposable
     private const byte Data = 0, Headers = 1, Settings = 4, WindowUpdate = 8;
     private const byte EndStream = 1, EndHeaders = 4;
     private const int GrpcPrefixBytes = 5;
+    private const int MaxFrameBytes = 16 << 10;
 
     private readonly NetworkStream _connection;
     private int _lastStream = -1;
@@ -37,7 +38,8 @@ internal sealed class BatchClient : IDisposable
             var request = createRequest().ToByteArray();
             receivedBytes[_lastStream += 2] = 0;
             frames.AddRange(Frame(Headers, EndHeaders, _lastStream, headers));
-            frames.AddRange(Frame(Data, EndStream, _lastStream, [0, .. Int(request.Length), .. request]));
+            byte[][] pieces = [.. ((byte[])[0, .. Int(request.Length), .. request]).Chunk(MaxFrameBytes)];
+            foreach (var piece in pieces) frames.AddRange(Frame(Data, piece == pieces[^1] ? EndStream : default, _lastStream, piece));
         }
 
         // The server's only thread writes the requests, so it cannot read the first before the last has been written.

@@ -17,6 +17,7 @@ namespace ActorQuorum.Server.Tests.Costs;
 internal static class CostProgram
 {
     private const int ValueBytes = 100;
+    private const int LargeBytes = 48 << 10;
     private const int Batch = 64;
     private const int Keys = 4096;
     private const int Samples = 21;
@@ -38,6 +39,7 @@ internal static class CostProgram
         var (leader, follower) = (Serve(three[0]), Serve(three[1]));
         CountedMachine.LimitThreads(1);
         PrintRequests(leader, follower);
+        PrintOtherRequests(leader, follower);
 
         static string Serve(QuorumNode node) =>
             ServerRig.StartAsync(node, "127.0.0.1:0", time: CountedMachine.Time).GetAwaiter().GetResult().Address;
@@ -95,14 +97,32 @@ internal static class CostProgram
 
             void Get(int count) => client.Call(ServerRig.Range, count, () => new RangeRequest { Key = NextKey(Keys) }, ValueBytes);
         }
+    }
 
-        // The median leaves out what happens rarely: a pool grows, values move to a file, or Kestrel's timer fires.
-        static void Print(string name, Action call)
-        {
-            var samples = Enumerable.Range(0, Samples).Select(_ => CountedMachine.Count(call)).ToList();
-            var medians = samples[0].Select((_, column) => samples.Select(sample => sample[column]).Order().ElementAt(Samples / 2));
-            Console.WriteLine($"{name} | {string.Join(" | ", medians)}");
-        }
+    private static void PrintOtherRequests(string leader, string follower)
+    {
+        using var near = new BatchClient(leader);
+        using var far = new BatchClient(follower);
+        near.Call("/etcdserverpb.Lease/LeaseGrant", 1, () => new LeaseGrantRequest { ID = 7, TTL = 60 }, 1);
+        Print("1 keep-alive at the leader", () => KeepAlive(near));
+        Print("1 keep-alive at the follower", () => KeepAlive(far));
+
+        var range = new RangeRequest { Key = ByteString.CopyFromUtf8("key/"), RangeEnd = ByteString.CopyFromUtf8("key0"), Limit = 300 };
+        Print("1 range of 300 keys", () => near.Call(ServerRig.Range, 1, () => range, 300 * ValueBytes));
+        var large = new PutRequest { Key = ByteString.CopyFromUtf8("large"), Value = ByteString.CopyFrom(new byte[LargeBytes]) };
+        Print("1 put of 48 KiB", () => near.Call(ServerRig.Put, 1, () => large, 1));
+        Print("1 get of 48 KiB", () => near.Call(ServerRig.Range, 1, () => new RangeRequest { Key = large.Key }, LargeBytes));
+
+        static void KeepAlive(BatchClient client) =>
+            client.Call("/etcdserverpb.Lease/LeaseKeepAlive", 1, () => new LeaseKeepAliveRequest { ID = 7 }, 1);
+    }
+
+    /// <summary>The median leaves out what happens rarely: a pool grows, values move to a file, or Kestrel's timer fires.</summary>
+    private static void Print(string name, Action call)
+    {
+        var samples = Enumerable.Range(0, Samples).Select(_ => CountedMachine.Count(call)).ToList();
+        var medians = samples[0].Select((_, column) => samples.Select(sample => sample[column]).Order().ElementAt(Samples / 2));
+        Console.WriteLine($"{name} | {string.Join(" | ", medians)}");
     }
 
     /// <summary>Visits each of <paramref name="count"/> keys once, in a scattered order, and then starts again.</summary>

@@ -1,8 +1,10 @@
+using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
@@ -36,6 +38,29 @@ public sealed class IndexCostTests
         _rig.Snapshots.Newest!.SizeBytes.ShouldBeLessThan(_fileBytes / 50);
         _rig.CountReadBytes(_rig.Restart).ShouldBe(0);
         _rig.Get(ValueRig.Key(77)).ShouldBe("v");
+    }
+
+    [Fact]
+    public void A_range_that_no_file_has_is_searched_in_the_files_only_once()
+    {
+        var prefix = ValueRig.Key(4000) + "/";
+        var keys = new KeyInterval(Encoding.UTF8.GetBytes(prefix), Encoding.UTF8.GetBytes(prefix + "z"));
+        _rig.Apply(StoredText.Put(prefix + "a", "old"));
+        var before = _rig.Store.View.Index;
+        _rig.CountReadBytes(() => before.Count(keys).ShouldBe(1)).ShouldBePositive();
+        _rig.Apply(StoredText.Put(prefix + "a", "new"));
+        _rig.Apply(StoredText.Put(prefix + "b", "new"));
+
+        _rig.CountReadBytes(() => List(_rig.Store.View.Index).ShouldBe(["new", "new"])).ShouldBe(0);
+        List(before).ShouldBe(["old"]);
+
+        List<string> List(KeyIndexRoot root)
+        {
+            List<string> values = [];
+            foreach (var slot in root.Scan(keys)) values.Add(Encoding.UTF8.GetString(slot.Newest.Value.Span));
+            root.Count(keys).ShouldBe(values.Count);
+            return values;
+        }
     }
 
     [Fact]

@@ -18,4 +18,16 @@ public sealed class Crc32CTests
         for (int cut = 0; cut <= bytes.Length; cut++)
             Crc32C.Append(Crc32C.Append(0, bytes.AsSpan(0, cut)), bytes.AsSpan(cut)).ShouldBe(Crc32C.Append(0, bytes));
     }
+
+    [Theory]
+    [InlineData(12_287)]
+    [InlineData(12_288)]
+    [InlineData(100_003)]
+    public void A_long_checksum_equals_that_of_single_bytes(int length)
+    {
+        var bytes = new byte[length];
+        new Random(length).NextBytes(bytes);
+
+        Crc32C.Append(7, bytes).ShouldBe(bytes.Aggregate(7u, (crc, next) => Crc32C.Append(crc, [next])));
+    }
 }

@@ -27,9 +27,6 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     /// </summary>
     public const int OverlapCommands = 24;
 
-    /// <summary>The same for commands with many keys, such as the appends of a journal.</summary>
-    private const int OverlapBytes = 8 << 10;
-
     private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, node.Options.Limits.RequestSizeBytes);
     private readonly Round _proposed = new();
     private readonly List<Request> _commands = [];
@@ -107,7 +104,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
         if (leader.IsNone) return false;
         if (leader != node.Self) return context.LogWrite.TryAwait(context.Now);
         if (context.IsQuorumFar || !_proposed.TryAwait(context.Now)) return false;
-        if (_hasOverlapped || (_commands.Count < OverlapCommands && _sizeBytes < OverlapBytes)) return true;
+        if (_hasOverlapped || _commands.Count < OverlapCommands) return true;
         _hasOverlapped = true;
         return false;
     }
