@@ -32,7 +32,7 @@ internal sealed class QuietReset(PipeReader body) : PipeReader, IRequestBodyPipe
         {
             return WasReset ? End : await body.ReadAsync(cancellationToken);
         }
-        catch (IOException)
+        catch (IOException failure) when (failure is not BadHttpRequestException)
         {
             WasReset = true;
             return End;

@@ -9,7 +9,7 @@ namespace ActorQuorum.Server.Records;
 
 /// <summary>A request that the audit log records, whatever its outcome.</summary>
 /// <param name="Action">A published name, such as <c>user-add</c>.</param>
-/// <param name="Subject">What the action concerns. It never has a value or a password.</param>
+/// <param name="Subject">The object of the action. It never has a value or a password.</param>
 internal sealed record AuditEvent(string Action, string Subject)
 {
     /// <summary>Returns null if the request is recorded only when it is denied.</summary>

@@ -181,7 +181,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     }
 }
 
-/// <summary>What one run of a script gets.</summary>
+/// <summary>The input for one run of a script.</summary>
 /// <param name="Occasion">Tells the run from others in the log.</param>
 /// <param name="StopCause">Says what a cancellation of the run means.</param>
 internal sealed record ScriptInput(string Occasion, string StopCause)

@@ -7,7 +7,6 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence.Journal;
 using Akka.Persistence.Query;
-using Akka.Streams;
 using Akka.Streams.Dsl;
 
 namespace ActorQuorum.AkkaHosting;
@@ -158,7 +157,7 @@ public sealed class QuorumReadJournal
             nameof(offset)),
     });
 
-    /// <summary>Runs after the buffer, which would drop the event before an unreadable one.</summary>
+    /// <summary>Runs only on demand, so that an unreadable event fails the stream after those before it.</summary>
     internal IEnumerable<EventEnvelope> ToEnvelopes(FoundEvent found)
     {
         var (offset, id, stored) = found;

@@ -68,7 +68,7 @@ internal sealed class AutomaticBackups
 
     private TimeSpan Period => _options.Backup.Period;
 
-    /// <summary>Finds the mistakes that no retry can mend.</summary>
+    /// <summary>Finds the mistakes that no retry can fix.</summary>
     /// <exception cref="IOException">The settings cannot work.</exception>
     public static void Check(NodeOptions options)
     {
