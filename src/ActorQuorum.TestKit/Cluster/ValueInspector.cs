@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
@@ -78,7 +79,10 @@ internal sealed class ValueInspector(SimulatedNode node)
         kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
         var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
-        return sizeBytes > (2 * usedBytes) + (store.Options.FileBytes / FileDivisor)
+
+        // Garbage stays until it pays for writing the index again.
+        var indexBytes = runs.IsEmpty ? node.Snapshot?.SizeBytes ?? 0 : runs.UsedBytes;
+        return sizeBytes > (2 * usedBytes) + (indexBytes / ValueReclaimer.GarbageDivisor) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
             : null;
     }

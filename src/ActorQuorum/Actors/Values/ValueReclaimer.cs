@@ -20,7 +20,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     private const int MaxSmallFiles = 16;
 
     // The index is written again when the garbage has this part of its size.
-    private const int GarbageDivisor = 3;
+    public const int GarbageDivisor = 3;
     private const int GarbageDivisorIfShort = 16;
 
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
