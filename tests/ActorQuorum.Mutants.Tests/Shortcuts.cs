@@ -114,7 +114,6 @@ internal static class Shortcuts
         ["transfer leaves out compacted deletes"] = 28,
         ["truncation into a deleted segment rejected"] = 44,
         ["unneeded snapshot installed"] = 3,
-        ["validity counted from the response"] = 56,
         ["value file deleted under a snapshot that is being written"] = 1,
         ["value file deleted while a snapshot refers to it"] = 3,
         ["value file retired although it was open at the capture"] = 65,

@@ -50,6 +50,8 @@ public sealed class QuorumLock : IAsyncDisposable
 
     internal long LeaseId => _session.Lease.Id;
 
+    internal long LostAt => _session.Lease.Deadlines.Lost;
+
     /// <summary>Releases the lock.</summary>
     /// <param name="cancellationToken">Cancels the wait. The lock is then released in the background.</param>
     /// <returns>True if the lock was still held; false if it had already been lost.</returns>

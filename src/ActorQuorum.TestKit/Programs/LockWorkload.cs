@@ -57,7 +57,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         {
             await program.DelayAsync(s_maxPause);
             await using var held = await TryAcquireAsync(program, locks);
-            if (held is not null) await WorkAsync(program, held, programs.MaybeDisturb(program, client));
+            if (held is not null) await WorkAsync(program, held, locks.TimeToLive, programs.MaybeDisturb(program, client));
         }
     }
 
@@ -78,12 +78,18 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
     }
 
     /// <summary>Works for a random time. If the key was deleted, the work continues until the lock reports the loss.</summary>
-    private async Task WorkAsync(ProgramProcess program, QuorumLock held, TimeSpan atLeastUntil)
+    private async Task WorkAsync(ProgramProcess program, QuorumLock held, TimeSpan timeToLive, TimeSpan atLeastUntil)
     {
         var holder = new Holder(LockName, program, held);
         void Check()
         {
-            if (held.IsHeld) _invariant.RecordWork(holder);
+            if (!held.IsHeld) return;
+            _invariant.RecordWork(holder);
+
+            // A second holder needs an outage at just the wrong moment, so the deadline itself is checked too.
+            var left = program.Time.GetElapsedTime(program.Time.GetTimestamp(), held.LostAt);
+            if (programs.Cluster.Invariants.Leases.CanExpireWithin(held.LeaseId, timeToLive, left))
+                throw new GuaranteeViolationException("AtMostOneHolder", $"{holder} relies on its lease for longer than it must last");
         }
 
         program.Run(() => _invariant.Begin(holder));

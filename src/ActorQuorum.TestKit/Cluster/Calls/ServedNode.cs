@@ -76,6 +76,7 @@ internal sealed class ServedNode(SimulatedCluster cluster, SimulatedNode node) :
         RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
+        if (kind == RequestKind.Lease) cluster.Invariants.Leases.RecordArrival(payload);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var request = cluster.Send(node, kind, consistency, payload);
         request.Completed = () => ended.TrySetResult();

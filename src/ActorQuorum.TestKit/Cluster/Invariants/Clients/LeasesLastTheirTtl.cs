@@ -19,6 +19,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
     private readonly Dictionary<long, TimeSpan> _lastsUntil = [];
     private readonly Dictionary<long, TimeSpan> _expiredAt = [];
     private readonly Dictionary<long, TimeSpan> _revokedAt = [];
+    private readonly Dictionary<long, TimeSpan> _arrivedAt = [];
     private int _checkedCount = committed.Entries.Count;
 
     /// <summary>Records a renewal and returns the time until which the client can rely on the lease.</summary>
@@ -29,6 +30,18 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
         if (_expiredAt.TryGetValue(id, out var expiredAt)) Check(id, expiredAt);
         return _lastsUntil[id];
     }
+
+    /// <summary>Notes when a program's request has reached a node, if it is a keep-alive.</summary>
+    public void RecordArrival(ReadOnlyMemory<byte> query)
+    {
+        if (Command.TryDecode(query, out var kind, out var request) && kind == CommandKind.LeaseKeepAlive
+            && LeaseFields.Read(request, out var lease) is null)
+            _arrivedAt[lease.Id] = simulation.Now;
+    }
+
+    /// <summary>Whether the lease could expire within a time, if no further keep-alive arrived. False before the first one.</summary>
+    public bool CanExpireWithin(long id, TimeSpan timeToLive, TimeSpan time) =>
+        _arrivedAt.TryGetValue(id, out var arrivedAt) && simulation.Now + time > arrivedAt + timeToLive;
 
     /// <summary>Checks a revoke that has succeeded against the time when the last successful keep-alive was sent.</summary>
     public void CheckRevoked(long id, TimeSpan renewedAt)
