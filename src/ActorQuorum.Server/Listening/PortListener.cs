@@ -127,7 +127,12 @@ internal sealed class PortListener : IDisposable
             return;
         }
 
-        if (memory is not null) connection.Features.Set<IMemoryPoolFeature>(memory);
+        if (memory is not null)
+        {
+            connection.Features.Set<IMemoryPoolFeature>(memory);
+            connection.Transport = new BulkOutput(connection.Transport, memory);
+        }
+
         await next(connection);
     }
 }

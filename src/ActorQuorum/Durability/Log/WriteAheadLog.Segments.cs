@@ -126,6 +126,9 @@ internal sealed partial class WriteAheadLog
     private void Sync()
     {
         _file.Flush();
+
+        // Large values also go to value files, and the system need not cache them twice.
+        if (_file.Length - _syncedBytes >= PreallocationBytes) _file.Uncache();
         _syncedBytes = _file.Length;
     }
 }

@@ -99,6 +99,11 @@ internal interface IFile : INamedFile, IDisposable
     /// <summary>Fills the buffer if that needs no wait for the disk. Returns false otherwise, and after any error.</summary>
     bool TryReadAtOnce(long offset, Span<byte> into) => false;
 
+    /// <summary>Lets the system reuse the memory in which it caches the flushed bytes before the last append.</summary>
+    void Uncache()
+    {
+    }
+
     /// <summary>Makes all appended bytes durable (fdatasync). After a failure, the file must not be used again.</summary>
     void Flush();
 }

@@ -99,6 +99,11 @@ internal sealed class LocalFile : IFile
 
     public bool TryReadAtOnce(long offset, Span<byte> into) => PlatformCalls.TryReadCached(_handle, offset, into);
 
+    public void Uncache()
+    {
+        if (_lastAppend is { Offset: > 0 and var offset }) PlatformCalls.Uncache(_handle, offset);
+    }
+
     public void Flush()
     {
         try

@@ -15,6 +15,7 @@ internal static partial class PlatformCalls
     private const int LockExclusive = 2;
     private const int LockNonBlocking = 4;
     private const int ReadNoWait = 8;
+    private const int NotNeeded = 4;
 
     private static bool s_canReadCached = OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
@@ -87,6 +88,12 @@ internal static partial class PlatformCalls
         }
     }
 
+    /// <summary>Drops the start of a file from Linux's page cache. This is only advice, so an error does not matter.</summary>
+    public static void Uncache(SafeFileHandle file, long length)
+    {
+        if (OperatingSystem.IsLinux() && Environment.Is64BitProcess) _ = Advise(file, 0, length, NotNeeded);
+    }
+
     /// <summary>Flushes data and metadata, and returns the error number or zero.</summary>
     private static int FlushAll(SafeFileHandle file)
     {
@@ -121,6 +128,9 @@ internal static partial class PlatformCalls
 
     [LibraryImport("libc", EntryPoint = "preadv2")]
     private static partial nint ReadVectors(SafeFileHandle file, ReadOnlySpan<nint> vectors, int count, long offset, int flags);
+
+    [LibraryImport("libc", EntryPoint = "posix_fadvise")]
+    private static partial int Advise(SafeFileHandle file, long offset, long length, int advice);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int FSync(SafeFileHandle file);

@@ -35,6 +35,9 @@ internal interface IKeyReader
     /// <summary>Counts keys without visiting them.</summary>
     int Count(KeyInterval interval);
 
+    /// <summary>Fills a buffer with the first keys of a range, and returns their number. Null if the keys are very long.</summary>
+    int? TryListFirst(KeyInterval interval, Span<KeyVersion> found);
+
     /// <summary>Counts the keys at an old revision. Returns null if a scan is cheaper. No revision may be in progress.</summary>
     int? TryCount(KeyInterval interval, long revision);
 

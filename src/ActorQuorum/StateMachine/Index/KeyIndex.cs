@@ -92,6 +92,8 @@ internal sealed class KeyIndex : IKeyIndex
 
     public int Count(KeyInterval interval) => Current.Count(interval);
 
+    public int? TryListFirst(KeyInterval interval, Span<KeyVersion> found) => Current.TryListFirst(interval, found);
+
     public int? TryCount(KeyInterval interval, long revision) => Current.TryCount(interval, revision);
 
     public LiveKeys Scan(KeyInterval interval, long revision = IKeyReader.Newest) => Current.Scan(interval, revision);
@@ -153,7 +155,7 @@ internal sealed class KeyIndex : IKeyIndex
 
     /// <summary>Makes a final put that reads no file. <paramref name="below"/> comes from <see cref="FindBelowTree"/>.</summary>
     public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>
-        Apply(new(key, revision, _edition, RunSet.Empty) { Value = value, Previous = below, IsInPlace = HasFiles });
+        Apply(new(key, revision, _edition, RunSet.Empty) { Value = value, Previous = below, IsInPlace = HasFiles && below is null });
 
     /// <summary>
     /// One array is less work for the collector than many. It suits values that leave the memory together: either with their tree, or

@@ -18,6 +18,7 @@ namespace ActorQuorum.StateMachine.Index;
 internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTable Leases, KeySizes Sizes) : IKeyReader
 {
     private const long Newest = IKeyReader.Newest;
+    private const int MaxListedKeyBytes = 16 << 10;
 
     /// <summary>Lower than any compacted revision.</summary>
     public const long Unmeasured = CompactedRevision.None - 1;
@@ -96,6 +97,25 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         var inOlder = Older.CountBelow(interval.RangeEnd.Span) - Older.CountBelow(interval.Start.Span);
         if (inOlder == 0) Older.Gaps.Add(interval);
         return Math.Max(0, inTree + inOlder);
+    }
+
+    public int? TryListFirst(KeyInterval interval, Span<KeyVersion> found)
+    {
+        var count = 0;
+        var keyBytes = 0;
+        var hasOlderKey = false;
+        using var scan = Scan(interval);
+        while (count < found.Length && scan.MoveNext())
+        {
+            keyBytes += scan.Current.Key.Length;
+            if (keyBytes > MaxListedKeyBytes) return null;
+            found[count++] = scan.Current.Newest;
+            hasOlderKey |= scan.Current.Newest.ModRevision <= LayersRevision;
+        }
+
+        // A count notes whether the older runs have no key here. The next scans then skip them.
+        if (!hasOlderKey && count < found.Length) Count(interval);
+        return count;
     }
 
     /// <summary>Undoes the later changes, unless there are more changes than keys.</summary>

@@ -154,6 +154,7 @@ internal static class KeyValueAnswer
 
         using var charge = new Charge(payload, memory);
         var writer = new WireWriter(payload.Span);
+        if (!keysOnly) StoredValue.Prefetch(selected);
         foreach (var version in selected)
         {
             Write(ref writer, 2, new(version.Key, version), keysOnly);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -36,6 +37,14 @@ internal static class RangeAnswer
         {
             var isFound = root.TryFind(fields.Interval.Start.Span, out var found);
             return isFound ? KeyValueAnswer.Range(found, fields.KeysOnly, memory) : default(EncodedAnswer);
+        }
+
+        // The scan of a short range also counts it.
+        if (revision == IKeyReader.Newest && !fields.CountOnly && fields.Limit is <= 0 or >= FewKeys.Length)
+        {
+            var few = default(FewKeys);
+            if (root.TryListFirst(fields.Interval, few) is { } found && found < FewKeys.Length)
+                return KeyValueAnswer.Range(few[..found], fields.KeysOnly, hasMore: false, found, sizeLimitBytes, memory);
         }
 
         var count = oldCount ?? root.Count(fields.Interval);
@@ -118,4 +127,12 @@ internal static class RangeAnswer
         || (fields.MinModRevision != 0 && version.ModRevision < fields.MinModRevision)
         || (fields.MaxCreateRevision != 0 && version.CreateRevision > fields.MaxCreateRevision)
         || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
+
+    [InlineArray(Length)]
+    private struct FewKeys
+    {
+        public const int Length = 24;
+
+        private KeyVersion _first;
+    }
 }

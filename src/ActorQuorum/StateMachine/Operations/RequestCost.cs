@@ -136,6 +136,15 @@ internal ref struct RequestCost
     private bool TryAdd(KeyInterval interval, long limit, bool readsValues, long revision = IKeyReader.Newest)
     {
         if (!interval.IsSingle) _ranges++;
+
+        // Looking for a key costs as much as the operation itself.
+        if (interval.IsSingle && !readsValues && !ScansHistory)
+        {
+            _keysLeft--;
+            _bytesLeft -= interval.Start.Length;
+            return _keysLeft >= 0 && _bytesLeft >= 0;
+        }
+
         try
         {
             var isCounted = _index.HasFiles && !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
