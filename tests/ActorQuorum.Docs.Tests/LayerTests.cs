@@ -47,6 +47,21 @@ public sealed partial class LayerTests
             .ShouldBeEmpty();
     }
 
+    [Fact]
+    public void Only_code_that_handles_files_asks_whether_the_index_has_any()
+    {
+        string[] folders =
+            ["Actors/Indexes", "Actors/Snapshots", "Actors/Upkeep", "Actors/Values", "StateMachine/Index", "StateMachine/Merges"];
+        string[] snapshots = ["StoreFiles", "SnapshotTrigger", "SnapshotImport", "ValueImport"];
+        string[] room = ["StoreSpace", "PublishedState", "Compactions", "SpaceAlarms", "Backlog"];
+        var root = Path.Combine(Repository.Root, "src", "ActorQuorum");
+
+        Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
+            .Where(file => File.ReadAllText(file).Contains("HasFiles", StringComparison.Ordinal))
+            .Where(file => !folders.Contains(Path.GetRelativePath(root, Path.GetDirectoryName(file)!).Replace('\\', '/')))
+            .Select(Path.GetFileNameWithoutExtension).Except([.. snapshots, .. room]).ShouldBeEmpty();
+    }
+
     private static string TopOf(string folder) => folder.Split('/')[0];
 
     /// <summary>Drops the uses by folders that nothing uses, and of folders that use nothing. Only circles keep any.</summary>

@@ -8,7 +8,7 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
     private const string Node = "src/ActorQuorum/Duties/Leases/LeaseKeeper.cs";
     private const string Requests = "src/ActorQuorum/Actors/Routing/RequestRouter.cs";
     private const string Clock = "src/ActorQuorum/StateMachine/Leases/LeaseClock.cs";
-    private const string Store = "src/ActorQuorum/StateMachine/KeyValueStore.Leases.cs";
+    private const string Store = "src/ActorQuorum/StateMachine/LeaseCommands.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -26,12 +26,12 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("keep-alive answered while a revoke waits to be applied", new Edit(Node, "&& !_revokes.ContainsValue(id)", ""))
             with { Faults = ["StalledActor", "SlowDisk"] },
         Bug("leader does not track leases restored from a snapshot",
-            new Edit(Store, "changes = _areLeasesReplaced", "changes = _leaseChanges is null"))
+            new Edit(Store, "changes = _areReplaced", "changes = _changes is null"))
             with { Snapshots = true, Faults = ["Crash"] },
         Bug("keys not deleted when their lease expires",
             new Edit(Store,
-                "DeleteLeases(expired)",
-                "Delete([], 0, default, remaining)")),
+                "return Delete(expired);",
+                "SetLeases(remaining); return state.Answer();")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

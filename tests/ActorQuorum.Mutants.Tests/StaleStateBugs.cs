@@ -46,7 +46,7 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit("src/ActorQuorum/DataDirectories/Incarnations.cs",
                 "Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1)", "now + 1")),
         Bug("restore takes revisions back", "NumbersNeverGoBack", ["Restore"],
-            new Edit("src/ActorQuorum/StateMachine/KeyValueStore.Gaps.cs", "skip.ApplyTo(_revision)", "_revision + 2")),
+            new Edit("src/ActorQuorum/StateMachine/ClusterCommands.cs", "skip.ApplyTo(state.Revision)", "state.Revision + 2")),
         Bug("second reader opens a snapshot for writing", "NoUnexpectedStop", ["Restore"],
             new Edit("src/ActorQuorum/Durability/Snapshots/SnapshotFiles.cs",
                 "Files.OpenRead(snapshot.Path)", "Files.Open(snapshot.Path, false)")),

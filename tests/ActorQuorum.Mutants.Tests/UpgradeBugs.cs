@@ -16,7 +16,7 @@ public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("new command logged before the level has risen",
             new Edit(Rollout, "if (needed <= Level)", "if (needed <= _commands.SupportedLevel)")),
         Bug("level lost when a snapshot is restored",
-            new Edit("src/ActorQuorum/StateMachine/KeyValueStore.cs", "(auth, alarms, level)", "(auth, alarms, _level)")),
+            new Edit("src/ActorQuorum/StateMachine/StoreState.cs", "_level = restored.Level;", "")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -5,7 +5,7 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Store = "src/ActorQuorum/StateMachine/KeyValueStore.cs";
+    private const string Store = "src/ActorQuorum/StateMachine/StoreState.cs";
     private const string Restore = "src/ActorQuorum/StateMachine/Index/KeyIndexBuilder.cs";
     private const string Hub = "src/ActorQuorum/StateMachine/Watches/WatchHub.cs";
     private const string Watch = "src/ActorQuorum/StateMachine/Watches/Watch.cs";
@@ -18,7 +18,7 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Hub, "watch.Next = Math.Max(watch.Next, first);", "watch.Next = first;")),
         Bug("watch from a future revision starts immediately",
             new Edit(Watch, "from > 0 ? from :", "from > 0 ? Math.Min(from, hub.Source.History.Revision + 1) :")),
-        Bug("watches not notified of an installed snapshot", new Edit(Store, "ShowWatches();", "")),
+        Bug("watches not notified of an installed snapshot", new Edit(Store, "SetRevision(restored.Revision); ShowWatches();", "SetRevision(restored.Revision);")),
         Bug("snapshot loses the change at the compacted revision",
             new Edit(Restore, "ModRevision >= compacted", "ModRevision > compacted")),
         Bug("watch silently skips compacted revisions",

@@ -83,7 +83,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public bool HasMissedUsers { get; set; }
 
-    public AuthState Auth => IsLocked ? AuthState.Locked : HasMissedUsers ? AuthState.Initial : _store.Auth;
+    public AuthState Auth => IsLocked ? AuthState.Locked : HasMissedUsers ? AuthState.Initial : _store.View.Auth;
 
     public WatchHub Watches => _store.Watches;
 

@@ -20,7 +20,7 @@ internal static class DamagedValue
     public static void FlipBit(KeyValueStore store, string key)
     {
         var bytes = Encoding.UTF8.GetBytes(key);
-        var node = store.CurrentIndex.Node;
+        var node = store.Index.Current.Node;
         while (node is IndexBranch branch) node = branch.Children[branch.Search(bytes)].Node;
         ref var slot = ref ((IndexLeaf)node).Slots[((IndexLeaf)node).Search(bytes)];
         var (intact, value) = (slot.Newest, slot.Newest.Value.ToArray());
@@ -39,8 +39,8 @@ internal static class DamagedValue
 
     /// <summary>Returns the newest value of a key, or null. Reads the index directly, because an alarm can block queries.</summary>
     public static string? Read(KeyValueStore store, string key) =>
-        store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
+        store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? Encoding.UTF8.GetString(slot.Newest.Value.Span) : null;
 
     public static uint? ReadChecksum(KeyValueStore store, string key) =>
-        store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? slot.Newest.Crc : null;
+        store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot) ? slot.Newest.Crc : null;
 }

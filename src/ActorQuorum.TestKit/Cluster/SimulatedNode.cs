@@ -129,7 +129,7 @@ public sealed partial class SimulatedNode
         set => Machine.Clock.DriftPerMillion = value;
     }
 
-    internal IEnumerable<ActiveAlarm> Alarms => Store.Alarms.Raised;
+    internal IEnumerable<ActiveAlarm> Alarms => Store.View.Alarms.Raised;
 
     internal KeyValueView View => Store.View;
 
@@ -231,9 +231,12 @@ public sealed partial class SimulatedNode
         var process = new SimulatedProcess(_simulation, Number, Machine.RestartClock(), () => MaxTurnDelay);
         var store = new KeyValueStore(processors: Builder.ToProcessors(Name, _logger))
         {
-            QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
-            IsQuotaFixed = _options.Log.QuotaBytes is not null,
-            DiskQuotaBytes = _options.Log.DiskQuotaBytes ?? long.MaxValue,
+            Limits =
+            {
+                QuotaBytes = _options.Log.QuotaBytes ?? long.MaxValue,
+                IsQuotaFixed = _options.Log.QuotaBytes is not null,
+                DiskQuotaBytes = _options.Log.DiskQuotaBytes ?? long.MaxValue,
+            },
             Commands = InstalledRelease,
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);

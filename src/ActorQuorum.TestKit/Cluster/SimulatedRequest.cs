@@ -95,7 +95,7 @@ public sealed class SimulatedRequest
             Fail(QuorumError.TimedOut, failure.Message);
             return;
         }
-        catch (ValueUnavailableException failure) when (SlowReads is not null || view.Keys.HasFiles)
+        catch (ValueUnavailableException failure) when (SlowReads is not null || view.Index.HasFiles)
         {
             SlowReads?.Check(_node, failure);
             SlowReads?.Reached.SlowRequests += 1;

@@ -78,7 +78,7 @@ internal sealed class ValueDamageFault(
     private List<(string Path, int Length)> ListFiles() =>
         [.. node.Disk.FilesUnder(node.ValueDirectory).Where(file => _includesIndex || Path.GetExtension(file.Path) == ValueFiles.Suffix)];
 
-    private bool IsComplete((string Path, int Length) file) => !node.View.Keys.HasFiles
+    private bool IsComplete((string Path, int Length) file) => !node.View.Index.HasFiles
         || node.Values.Store!.Files.Find(ValueFiles.ParseNumber(Path.GetFileName(file.Path))!.Value) is { Writing: null };
 
     private void FlipBit(ValueFile index)

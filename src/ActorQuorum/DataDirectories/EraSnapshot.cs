@@ -29,7 +29,9 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         if (inherited is not null) Inherit(inherited, values.Files, withIndex: salvage is null);
         long sizeBytes;
         using (var writer = snapshots.Begin(head))
-        using (var capture = salvage is null ? machine.CaptureOwn() : machine.Capture(old => new SalvageCapture(old, salvage, values)))
+        using (var capture = salvage is null
+            ? machine.Files.CaptureOwn()
+            : machine.Files.Capture(old => new SalvageCapture(old, salvage, values)))
         {
             var references = head.HasReferences ? new ReferenceWriter(writer) : null;
             ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;

@@ -18,7 +18,7 @@ internal static class MissingProcessors
         foreach (var entry in entries)
         {
             if (entry.Kind != EntryKind.Command) continue;
-            _ = machine.Validate(entry.Payload, out var processor);
+            _ = machine.Commands.Validate(entry.Payload, out var processor);
             if (processor is null || ProcessorSet.Contains(machine.Processors, processor) || !seen.Add(processor)) continue;
 
             // Bound the length of the message. A build cannot register more processors than this anyway.

@@ -158,7 +158,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         {
             try
             {
-                var maxLoadedBytes = options.Log.GetIndexMemoryBytes() / KeyValueStore.SmallIndexDivisor;
+                var maxLoadedBytes = options.Log.GetIndexMemoryBytes() / StoreFiles.SmallIndexDivisor;
                 return BackupFile.Read(files, snapshot, path, options.Log.InlineBytes, maxLoadedBytes, OpenScratch);
             }
             catch (DiskFullException full)

@@ -55,7 +55,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
         using (DiskReads.Forbid()) isExpensive = view.IsExpensiveWrite(call.Payload);
 
         // The first estimate also ends at a block of the index that is not cached.
-        if (isExpensive && view.Keys.HasFiles)
+        if (isExpensive)
         {
             isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, new(null, call.CancellationToken))
                 .ConfigureAwait(false);

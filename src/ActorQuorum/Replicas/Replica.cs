@@ -50,7 +50,7 @@ internal sealed class Replica(
     public SnapshotFiles? Snapshots { get; init; } = storage.Snapshots;
 
     public SnapshotOptions SnapshotOptions { get; } =
-        options.Storage == StorageKind.Disk ? options.Snapshot : options.Snapshot.LimitToQuota(store.QuotaBytes);
+        options.Storage == StorageKind.Disk ? options.Snapshot : options.Snapshot.LimitToQuota(store.Limits.QuotaBytes);
 
     public long LogMemoryBytes => options.Storage == StorageKind.Disk ? options.Log.LogMemoryBytes : long.MaxValue;
 

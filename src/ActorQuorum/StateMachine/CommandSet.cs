@@ -4,6 +4,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine;
@@ -55,6 +56,24 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         Levels.TryGetValue(kind, out var level) && !(kind == CommandKind.Auth && IsUnknownAuthChange(request))
             ? GetLevelOfForm(kind, request.Span) ?? level
             : FeatureLevel.Unknown;
+
+    /// <summary>Returns an error for a command that must not be proposed, and names the processor that a command needs.</summary>
+    /// <remarks>Only a member may send a batch of puts, because each put in it names its own caller.</remarks>
+    public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor, bool isFromMember = false)
+    {
+        processor = null;
+        if (!Command.TryDecode(command, out var kind, out var request) || GetLevel(kind, request) == FeatureLevel.Unknown)
+            return Refusal.UnknownCommand.At(0);
+
+        // A program must not propose these commands. Only the node itself adds them to the log.
+        if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
+            or CommandKind.CompactPast || (kind == CommandKind.PutBatch && !isFromMember))
+            return Refusal.UnknownCommand.At(0);
+        if (kind != CommandKind.Process) return null;
+        if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);
+        processor = fields.Name;
+        return null;
+    }
 
     /// <summary>Returns null unless the request has a form that is newer than its kind.</summary>
     private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch

@@ -44,7 +44,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
         Hasher.EndKey();
         _hash.AppendData(view.Auth.Encode());
         var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.Seal;
-        return _hasFailed || (view.WasCompactedSince && !view.Keys.HasFiles) ? null : hash;
+        return _hasFailed || view.MayLackVersions ? null : hash;
     }
 
     public void Dispose()

@@ -52,9 +52,12 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
     public void Install() => InstallInto(store);
 
-    public void InstallInto(KeyValueStore target) => target.ReplaceState(
-        _index ?? throw new InvalidOperationException("Read a snapshot before installing it."),
-        _head.Revision, _head.Compacted, _auth, _alarms, _head.Level, _writes, _agreedIndex);
+    public void InstallInto(KeyValueStore target)
+    {
+        var index = _index ?? throw new InvalidOperationException("Read a snapshot before installing it.");
+        target.ReplaceState(
+            new(index, _head.Revision, _head.Compacted, _auth, _alarms, _head.Level) { Writes = _writes, AgreedIndex = _agreedIndex });
+    }
 
     private static IEnumerable<byte[]> ReadKeys(ISnapshotSource source)
     {

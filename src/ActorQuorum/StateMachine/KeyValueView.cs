@@ -31,8 +31,11 @@ internal sealed class KeyValueView(
 
     public long Compacted => Horizon.All;
 
-    /// <summary>Whether the store has been compacted since the view was created. If so, old versions may be missing.</summary>
+    /// <summary>Whether the store has been compacted since the view was created.</summary>
     public bool WasCompactedSince => compacted.Horizon != Horizon;
+
+    /// <summary>Whether such a compaction may have taken old versions from this view.</summary>
+    public bool MayLackVersions => WasCompactedSince && Index.LosesCompactedVersions;
 
     public IKeyReader Keys { get; } = index;
 
@@ -212,7 +215,7 @@ internal sealed class KeyValueView(
             var hash = ContentDigest.Compute(Keys, readRevision, new(oldest.Highest), onHashed);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
-            if (compacted.Horizon == oldest || Keys.HasFiles)
+            if (compacted.Horizon == oldest || !Index.LosesCompactedVersions)
             {
                 return Answer(
                     new HashKVResponse { Hash = hash, CompactRevision = oldest.Highest, HashRevision = readRevision }.ToByteArray());

@@ -22,7 +22,6 @@ internal struct PutRun(KeyIndex keys, AuthState auth, AlarmSet alarms, PastWrite
     /// <exception cref="Durability.Values.ValueUnavailableException">A block of an index file is not available.</exception>
     public static KeyVersion?[] FindReplaced(KeyIndex keys, PutBatch batch)
     {
-        if (!keys.HasFiles) return [];
         KeyVersion?[] replaced = [];
         var position = 0;
         foreach (var command in batch)

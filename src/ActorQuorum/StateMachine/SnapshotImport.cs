@@ -17,7 +17,7 @@ namespace ActorQuorum.StateMachine;
 /// <param name="current">The node's state.</param>
 /// <param name="values">Receives the large values. Null if the node has no value files.</param>
 /// <param name="inlineBytes">The size of the largest value that stays in memory.</param>
-internal sealed class SnapshotImport(SnapshotReader source, StateHead head, IKeyReader current, ValueCopier? values, int inlineBytes)
+internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
 {
     /// <summary>The memory for a version that a restore shares: its places in the tree, the history and the sort.</summary>
     private const int SharedVersionBytes = 56;

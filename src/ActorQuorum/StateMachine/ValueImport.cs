@@ -11,7 +11,7 @@ namespace ActorQuorum.StateMachine;
 /// </summary>
 /// <param name="values">Null if all values stay in memory.</param>
 /// <param name="current">The state that the restored one replaces. Null at startup.</param>
-internal sealed class ValueImport(ValueStore? values, IKeyReader? current)
+internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
 {
     private readonly ValueWriter? _writer = values is null ? null : new(values, holdsFiles: true);
     private readonly List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> _batch = [];

@@ -42,7 +42,7 @@ internal static class ReferenceTarget
     {
         var stream = new StateStream();
         var writer = new ReferenceWriter(stream);
-        using var capture = store.Capture();
+        using var capture = store.Files.Capture();
         capture.WriteNext(writer, long.MaxValue).ShouldBeFalse();
         writer.Complete();
         return stream.Bytes;

@@ -75,10 +75,10 @@ internal static class StoreTargets
         Command.IsForLeader(command);
 
         // Only a log at the initial level can contain a command that did not pass validation.
-        if (store.Validate(command, out _) is null) store.RaiseLevel(99, FeatureLevel.Current);
+        if (store.Commands.Validate(command, out _) is null) store.RaiseLevel(99, FeatureLevel.Current);
         store.View.Query(command);
         store.Apply(100, command);
-        store.TakeLeaseChanges();
+        store.Leases.TakeChanges();
     })
     {
         // A command for an unknown processor is rejected before it reaches the log.
@@ -161,7 +161,7 @@ internal static class StoreTargets
     private static byte[] SerializeState(KeyValueStore store)
     {
         var sink = new Sink();
-        using var capture = store.Capture();
+        using var capture = store.Files.Capture();
         while (capture.WriteNext(sink, long.MaxValue))
         {
         }

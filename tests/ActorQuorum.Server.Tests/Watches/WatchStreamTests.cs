@@ -391,7 +391,7 @@ public sealed class WatchStreamTests : IDisposable
     private bool IsEventFreed(string key)
     {
         GC.Collect();
-        _store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
+        _store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
         return _events.Find(new(slot.Newest, null)) is null;
     }
 
@@ -399,7 +399,7 @@ public sealed class WatchStreamTests : IDisposable
     private WeakReference<KeyVersion> PutAndForget(string key, int sizeBytes)
     {
         Put(key, new string('x', sizeBytes));
-        _store.CurrentIndex.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
+        _store.Index.Current.TryFind(Encoding.UTF8.GetBytes(key), out var slot).ShouldBeTrue();
         return new(slot.Newest);
     }
 

@@ -123,7 +123,9 @@ public sealed class StorageActorTests
         ];
         Await(101);
         Apply(entries);
-        pauses.Count(applied => applied == 100).ShouldBe(9, "2,000 keys in each step, and then 2,000 versions");
+        _tally.Applied.ShouldBe(100, "the keys are deleted on another thread");
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        pauses.Count(applied => applied == 100).ShouldBe(4, "2,000 versions in each step");
         (_tally.Applied, backlogs.Count).ShouldBe((102, 1));
     }
 
@@ -162,7 +164,7 @@ public sealed class StorageActorTests
         Apply(Put(3));
 
         _rig.Advance(TimeSpan.FromSeconds(1));
-        (State.AppliedIndex, State.View.Revision, _store.CurrentIndex.Live).ShouldBe((3, 11, 1));
+        (State.AppliedIndex, State.View.Revision, _store.Index.Current.Live).ShouldBe((3, 11, 1));
         EndedWaits.ShouldHaveSingleItem().End.ShouldBe(WaitEnd.Unknown);
     }
 
@@ -217,7 +219,7 @@ public sealed class StorageActorTests
     {
         public void Read(ISnapshotSource source) => throw new NotSupportedException();
 
-        public void Install() => store.ReplaceState(new(), revision, store.Compacted, store.Auth, store.Alarms, store.Level, new());
+        public void Install() => store.ReplaceState(new(new(), revision, store.Compacted, store.View.Auth, store.View.Alarms, store.Level));
     }
 
     /// <summary>Records the applied index each time a read is answered.</summary>

@@ -59,8 +59,8 @@ public sealed class EtcdSnapshotTests
             .Set("alarm", new AlarmMember { MemberID = 1, Alarm = AlarmType.Corrupt }.ToByteArray(), []).Read();
 
         snapshot.Store.View.Index.All().ShouldAllBe(slot => slot.Newest.Lease == 0);
-        snapshot.Store.Auth.Roles["nothing"].Permissions.ShouldBeEmpty();
-        snapshot.Store.Auth.Users["eve"].PasswordHash.Length.ShouldBe(0);
+        snapshot.Store.View.Auth.Roles["nothing"].Permissions.ShouldBeEmpty();
+        snapshot.Store.View.Auth.Users["eve"].PasswordHash.Length.ShouldBe(0);
         snapshot.Warnings.Count.ShouldBe(4);
     }
 
@@ -68,8 +68,8 @@ public sealed class EtcdSnapshotTests
     public void Only_a_state_with_a_bcrypt_hash_has_the_format_that_older_releases_refuse()
     {
         var store = _etcd.Read().Store;
-        PasswordHash.Matches("apple", store.Auth.Users["root"].PasswordHash.Span).ShouldBeTrue();
-        PasswordHash.Matches("", store.Auth.Users["root"].PasswordHash.Span).ShouldBeFalse();
+        PasswordHash.Matches("apple", store.View.Auth.Users["root"].PasswordHash.Span).ShouldBeTrue();
+        PasswordHash.Matches("", store.View.Auth.Users["root"].PasswordHash.Span).ShouldBeFalse();
         StateStream.Of(store).Bytes[0].ShouldBe(StateHead.FormatWithBcrypt);
 
         store.Apply(41, Command.Encode(CommandKind.Auth, AuthRig.Parse("user password root"), Caller.Process));
@@ -80,7 +80,7 @@ public sealed class EtcdSnapshotTests
     [Fact]
     public void A_user_without_a_password_has_no_valid_token()
     {
-        var auth = _etcd.User("service", "").Read().Store.Auth;
+        var auth = _etcd.User("service", "").Read().Store.View.Auth;
         var tokens = new AuthTokens(TimeProvider.System);
 
         tokens.Find(auth, tokens.Issue(auth, auth.Users["root"])).ShouldNotBeNull();

@@ -147,7 +147,7 @@ public sealed class OfflineValueTests
         if (!hasValueFiles) return;
         using var started = Open(out var store);
         using (var writer = started.Snapshots!.Begin(head = head with { HasReferences = true }))
-        using (var capture = store.Capture())
+        using (var capture = store.Files.Capture())
         {
             var references = new ReferenceWriter(writer);
             capture.WriteNext(references, 1 << 20).ShouldBeFalse();

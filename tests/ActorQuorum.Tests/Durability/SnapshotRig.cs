@@ -47,7 +47,7 @@ internal static class SnapshotRig
         files.CreateDirectory(Path.GetDirectoryName(path)!);
         files.Delete(path);
         using var writer = new SnapshotWriter(files.Open(path, create: true), head, blockBytes);
-        using var capture = store.Capture();
+        using var capture = store.Files.Capture();
         while (capture.WriteNext(writer, 300))
             writer.Flush();
         writer.Complete();

@@ -114,7 +114,7 @@ public sealed class HeapAccountTests
         CreateWatch(shared).Tick();
         CreateWatch(configured).Tick();
 
-        (shared.Store.QuotaBytes, configured.Store.QuotaBytes).ShouldBe((quotaBytes - (10 * MiB), long.MaxValue));
+        (shared.Store.Limits.QuotaBytes, configured.Store.Limits.QuotaBytes).ShouldBe((quotaBytes - (10 * MiB), long.MaxValue));
         HeapWatch.ShareQuota(quotaBytes: 600, nodes: 3, othersBytes: 700).ShouldBe(100);
     }
 

@@ -253,7 +253,7 @@ public sealed class BoundedStepTests
     private (MergeStep Step, WeakReference Tree) BeginStepBelowTree()
     {
         _rig.Apply(StoredText.Put(Key(0), "new"));
-        _rig.Store.SealIndex();
+        _rig.Store.Files.SealIndex();
         _rig.Publish();
         return (new(_rig.Values, Layers, new(1, Runs), _rig.Store.View.Index.Horizon), new(Layers.All[0]));
     }

@@ -115,7 +115,7 @@ public sealed class IndexCostTests
 
         _rig.CountReadBytes(() => store.Refuse(_rig.Index + 1, StoredText.Put("a", "v"), [(lost.Key, lost.ModRevision)]).ShouldBeNull())
             .ShouldBe(0);
-        store.BackgroundWork!();
+        store.Current.BackgroundWork!();
         _rig.CountReadBytes(() => store.Continue().ShouldBe(Refusal.ValueLost.At(revision))).ShouldBe(0);
 
         (_rig.Get("a"), _rig.Get(ValueRig.Key(77))).ShouldBe((null, null));
@@ -126,7 +126,7 @@ public sealed class IndexCostTests
     [InlineData(2, true)]
     public void A_write_may_sort_as_many_keys_as_fit_into_the_quota(int divisor, bool isRefused)
     {
-        _rig.Store.QuotaBytes = _rig.Store.SizeBytes / divisor;
+        _rig.Store.Limits.QuotaBytes = _rig.Store.Space.SizeBytes / divisor;
         _rig.Put("a", "v");
         var sorted = Txns.Get("key", "kez");
         (sorted.RequestRange.SortOrder, sorted.RequestRange.Limit) = (RangeRequest.Types.SortOrder.Descend, Keys - 1);
@@ -186,7 +186,7 @@ public sealed class IndexCostTests
     {
         string[] lines = ["user add root", "user grant root root", "user add a", "role add r", "user grant a r", "role grant r k key5 2"];
         foreach (var line in lines.Append("enable")) Change(line);
-        var caller = new Caller(CallerKind.User, "a", _rig.Store.Auth.Users["a"].CredentialRevision);
+        var caller = new Caller(CallerKind.User, "a", _rig.Store.View.Auth.Users["a"].CredentialRevision);
 
         _rig.Apply(LeaseRequests.Revoke(Lease, caller))!.Error!.ShouldContain("permission denied");
         Change("role grant r key5 l 2");
@@ -210,7 +210,7 @@ public sealed class IndexCostTests
         Delete("k", "l");
         _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse("enable")));
         var request = new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("own2"), Lease = Lease };
-        var put = Command.Encode(CommandKind.Put, request, _rig.Store.Auth.Users["a"].ToCaller());
+        var put = Command.Encode(CommandKind.Put, request, _rig.Store.View.Auth.Users["a"].ToCaller());
 
         _rig.Files.ReadSizes.Clear();
         _rig.Apply(put)!.Error.ShouldBeNull();

@@ -86,7 +86,9 @@ public sealed class IndexModelTests
         foreach (var slot in root.Scan(interval, revision)) scanned.Add(Describe(slot.Newest));
         scanned.SequenceEqual(newest.Where(change => change.IsLive)).ShouldBeTrue();
         if (revision == IKeyReader.Newest) root.Count(interval).ShouldBe(scanned.Count);
-        else if (_changes[^1].Revision - revision <= root.Count(interval)) root.TryCount(interval, revision).ShouldBe(scanned.Count);
+        else if (_changes[^1].Revision - revision <= root.Count(interval))
+            root.TryCount(interval, revision)
+                .ShouldBe(root is KeyIndexRoot { LosesCompactedVersions: true } or KeyIndex { HasFiles: false } ? null : scanned.Count);
         newest.Count(change =>
             root.TryFind(Convert.FromHexString(change.Key), revision, out var found) ? Describe(found.Newest) != change : change.IsLive)
             .ShouldBe(0);

@@ -21,7 +21,7 @@ internal static class IndexRig
     /// <summary>Takes a snapshot that lists index files, and deletes all files that it releases.</summary>
     public static SnapshotFile Flush(this ValueRig rig)
     {
-        rig.Store.SealIndex();
+        rig.Store.Files.SealIndex();
         var snapshot = rig.TakeSnapshot();
         rig.Publish();
         var files = rig.Values.Files;
@@ -72,7 +72,7 @@ internal static class IndexRig
         var hasTree = index.Older.All[choice.First..choice.End].OfType<MemoryRun>().Any();
         var step = new MergeStep(rig.Values, index.Older, choice, index.Horizon) { IsBounded = !hasTree, Values = mover };
         while (step.Outputs is null) step.Advance(500);
-        rig.Store.IndexChanges.Add(step);
+        rig.Store.Files.IndexChanges.Add(step);
         rig.Publish();
         return step.Outputs.Value.Length > 1;
     }
@@ -80,7 +80,7 @@ internal static class IndexRig
     public static KeySizes Measure(this ValueRig rig)
     {
         var index = rig.Store.View.Index;
-        rig.Store.IndexChanges.Add(current => current.SetMeasured(index, index.MeasureHistory()));
+        rig.Store.Files.IndexChanges.Add(current => current.SetMeasured(index, index.MeasureHistory()));
         rig.Publish();
         return rig.Store.View.Index.Sizes;
     }

@@ -36,7 +36,7 @@ public sealed class WrittenBytesTests
             cluster.RunFor(TimeSpan.FromMilliseconds(20));
         }
 
-        node.View.Keys.HasFiles.ShouldBeTrue();
+        node.View.Index.HasFiles.ShouldBeTrue();
         ((node.Disk.WrittenBytes - before) / (Writes * (valueBytes + 10.0))).ShouldBeLessThan(10);
     }
 }

@@ -44,7 +44,7 @@ public sealed class JournalHistoryTests
         }
 
         Disk.Store.View.Keys.Versions().Count().ShouldBe(3 + 8);
-        (Disk.Store.SizeBytes + Disk.UsedBytes).ShouldBeLessThan(3000);
+        (Disk.Store.Space.SizeBytes + Disk.UsedBytes).ShouldBeLessThan(3000);
         open.Read([], 9, long.MaxValue).ShouldBe(WatchState.Compacted);
         foreach (var store in new[] { Disk.Store, _rig.Restore(2).Disk.Store })
         {

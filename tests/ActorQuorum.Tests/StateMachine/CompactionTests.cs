@@ -95,7 +95,7 @@ public sealed class CompactionTests
 
         Oldest().ShouldBe(299, "the next compaction deletes the version before the compacted revision");
 
-        long Oldest() => _store.CurrentIndex.All().Min(slot =>
+        long Oldest() => _store.Index.Current.All().Min(slot =>
         {
             var version = slot.Newest;
             while (version.Older is { } older)

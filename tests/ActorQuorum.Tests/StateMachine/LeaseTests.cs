@@ -118,6 +118,7 @@ public sealed class LeaseTests
             ? LeaseRequests.Revoke(7)
             : Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Bytes("k"), RangeEnd = Bytes("l") });
         _store.Begin(1, command).ShouldBeNull();
+        _store.Current.BackgroundWork!();
         var steps = 1;
         CommandResult? result;
         do
@@ -129,7 +130,7 @@ public sealed class LeaseTests
         }
         while (result is null);
 
-        steps.ShouldBe(5, "the history is deleted in steps too");
+        steps.ShouldBe(4, "the revision is closed in steps");
         result.Revision.ShouldBe(revision + 1);
         (GetExistingKeys(), Changes()).ShouldBe(("", byLease ? "Removed 7" : ""));
     }
@@ -146,7 +147,7 @@ public sealed class LeaseTests
         restore.Read(StateStream.Of(_store));
         restore.Install();
         restored.Apply(1, LeaseRequests.Revoke(7));
-        var changes = restored.TakeLeaseChanges()!;
+        var changes = restored.Leases.TakeChanges()!;
         changes.ReplacesAll.ShouldBeTrue();
         changes.Changes.ShouldHaveSingleItem().ShouldBe(new(LeaseChangeKind.Granted, 8, 5));
     }
@@ -160,13 +161,13 @@ public sealed class LeaseTests
             {
                 var store = new KeyValueStore();
                 foreach (var command in commands) store.Apply(1, command);
-                var slots = store.CurrentIndex.Scan(new(new byte[] { 0 }, new byte[] { 0 }));
+                var slots = store.Index.Current.Scan(new(new byte[] { 0 }, new byte[] { 0 }));
                 List<string> expected = [];
                 foreach (var slot in slots)
                     if (slot.Newest.Lease != 0)
                         expected.Add($"{slot.Newest.Lease} {Convert.ToHexString(slot.Key)}");
-                store.CurrentIndex.Leases.All
-                    .SelectMany(lease => store.CurrentIndex.GetLeaseKeys(lease))
+                store.Index.Current.Leases.All
+                    .SelectMany(lease => store.Index.Current.GetLeaseKeys(lease))
                     .Select(key => $"{key.Lease} {Convert.ToHexString(key.Key)}")
                     .Order(StringComparer.Ordinal).ShouldBe(expected.Order(StringComparer.Ordinal));
             }).Check(FixedCases.Config.WithMaxTest(200));
@@ -192,7 +193,7 @@ public sealed class LeaseTests
     }
 
     private string Changes() =>
-        _store.TakeLeaseChanges() is { } changes ? string.Join(", ", changes.Changes.Select(change => $"{change.Kind} {change.Id}")) : "";
+        _store.Leases.TakeChanges() is { } changes ? string.Join(", ", changes.Changes.Select(change => $"{change.Kind} {change.Id}")) : "";
 
     private string GetKeys(long id) => string.Concat(
         LeaseTimeToLiveResponse.Parser.ParseFrom(_store.View.Query(LeaseRequests.Keys(id)).Payload.Span).Keys

@@ -241,7 +241,7 @@ public sealed class PastWritesTests
     private CommandResult Apply(ReadOnlyMemory<byte> command, bool isAwaited = true)
     {
         var result = _store.Begin(++_index, command, isAwaited);
-        while (result is null) result = _store.Continue();
+        for (; result is null; result = _store.Continue()) _store.Current.BackgroundWork?.Invoke();
         return result;
     }
 }

@@ -105,8 +105,8 @@ public sealed class PutBatchTests
 
         others.ShouldAllBe(put => !PutBatch.CanContain(Command.Encode(CommandKind.Put, put, default)));
         (PutBatch.CanContain(plain), PutBatch.CanContain(WriteEnvelope.AddKey(plain.Span, "key"u8))).ShouldBe((true, false));
-        new KeyValueStore().Validate(Batch(plain), out _).ShouldNotBeNull();
-        new KeyValueStore().Validate(Batch(plain), out _, isFromMember: true).ShouldBeNull();
+        new KeyValueStore().Commands.Validate(Batch(plain), out _).ShouldNotBeNull();
+        new KeyValueStore().Commands.Validate(Batch(plain), out _, isFromMember: true).ShouldBeNull();
         CommandSet.Current.GetLevel(Batch(plain)).ShouldBe(FeatureLevel.PutBatches);
     }
 

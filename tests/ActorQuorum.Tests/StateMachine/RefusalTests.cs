@@ -63,7 +63,7 @@ public sealed class RefusalTests
         byte[][] unknown = [[], [1], [1, 77, 1, 2], [2, 1], [0, 0], [1, (byte)CommandKind.Range]];
         foreach (var command in unknown)
         {
-            _store.Validate(command, out _).ShouldBe(Refusal.UnknownCommand.At(0));
+            _store.Commands.Validate(command, out _).ShouldBe(Refusal.UnknownCommand.At(0));
         }
 
         _store.View.Query(Command.Encode(CommandKind.Put, new PutRequest { Key = s_key })).Code.ShouldBe(12, "a view changes nothing");

@@ -153,7 +153,7 @@ public sealed class RevisionGapTests
     }
 
     [Fact]
-    public void A_program_cannot_propose_a_skip() => _store.Validate(SkipCommand.Encode(new(100, 10)), out _).ShouldNotBeNull();
+    public void A_program_cannot_propose_a_skip() => _store.Commands.Validate(SkipCommand.Encode(new(100, 10)), out _).ShouldNotBeNull();
 
     [Theory]
     [InlineData(0, 1)]

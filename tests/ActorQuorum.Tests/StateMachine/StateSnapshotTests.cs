@@ -55,7 +55,7 @@ public sealed class StateSnapshotTests
         var store = CreateStore(5_000);
         Compact(store, 300).IsSuccess.ShouldBeTrue();
         var digest = Digest(store);
-        using var capture = store.Capture();
+        using var capture = store.Files.Capture();
         var stream = new StateStream();
         var steps = 0;
         for (var more = true; more; steps++)
@@ -78,14 +78,14 @@ public sealed class StateSnapshotTests
     public void The_memory_of_a_capture_is_released_when_it_is_disposed()
     {
         var store = CreateStore(2_000);
-        var capture = store.Capture();
+        var capture = store.Files.Capture();
         Compact(store, store.Revision).IsSuccess.ShouldBeTrue();
-        store.FreeMemory();
+        store.Compactions.FreeBatch();
 
         CountStored(store).Versions.ShouldBe(2_000, "versions that the snapshot needs are kept");
         capture.Dispose();
         capture.Dispose();
-        store.FreeMemory();
+        store.Compactions.FreeBatch();
 
         CountStored(store).Versions.ShouldBe(901, "the latest version of each key, and one from before the last change");
     }
@@ -94,7 +94,7 @@ public sealed class StateSnapshotTests
     public void A_capture_is_written_in_pieces_of_about_the_requested_size()
     {
         var store = CreateStore(5_000);
-        using var capture = store.Capture();
+        using var capture = store.Files.Capture();
         var stream = new StateStream();
         for (var before = 0L; capture.WriteNext(stream, 256); before = stream.WrittenBytes)
         {

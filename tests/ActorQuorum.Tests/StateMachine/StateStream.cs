@@ -25,7 +25,7 @@ internal sealed class StateStream(byte[] bytes) : ISnapshotSink, ISnapshotSource
     public static StateStream Of(KeyValueStore machine)
     {
         var stream = new StateStream();
-        using var capture = machine.Capture();
+        using var capture = machine.Files.Capture();
         while (capture.WriteNext(stream, 1 << 16))
         {
         }

@@ -28,7 +28,7 @@ internal static class StoreHelpers
     public static (int Keys, int Versions) CountStored(KeyValueStore store)
     {
         int keys = 0, versions = 0;
-        foreach (var slot in store.CurrentIndex.All())
+        foreach (var slot in store.Index.Current.All())
         {
             keys++;
             for (var version = slot.Newest; version is not null; version = version.Older) versions++;

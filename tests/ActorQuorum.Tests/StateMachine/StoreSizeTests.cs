@@ -26,9 +26,9 @@ public sealed class StoreSizeTests
             foreach (var txn in txns)
             {
                 var revision = store.Apply(1, Command.Encode(CommandKind.Txn, txn)).Revision;
-                store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
+                store.Index.Current.Sizes.ShouldBe(RecountSizes(store));
                 Compact(store, revision - behind);
-                store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
+                store.Index.Current.Sizes.ShouldBe(RecountSizes(store));
             }
         }).Check(FixedCases.Config.WithMaxTest(40));
     }
@@ -41,31 +41,31 @@ public sealed class StoreSizeTests
         for (var i = 0; i < 10; i++) Write(store, $"{i % 3}", 10);
         store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put("leased", lease: 7), Delete("2"))));
         var restored = Restore(StateStream.Of(store));
-        restored.SizeBytes.ShouldBe(store.SizeBytes);
+        restored.Space.SizeBytes.ShouldBe(store.Space.SizeBytes);
     }
 
     [Fact]
     public void Leases_and_users_count_towards_the_size()
     {
         var store = new KeyValueStore();
-        var before = store.SizeBytes;
+        var before = store.Space.SizeBytes;
         store.Apply(1, Command.Encode(CommandKind.LeaseGrant, new LeaseGrantRequest { ID = 7, TTL = 60 }));
-        var granted = store.SizeBytes;
+        var granted = store.Space.SizeBytes;
         granted.ShouldBeGreaterThan(before);
         store.Apply(1, Command.Encode(CommandKind.Auth, new AuthChange { Kind = AuthChange.Types.Kind.AddUser, User = "u" }));
-        store.SizeBytes.ShouldBeGreaterThan(granted);
+        store.Space.SizeBytes.ShouldBeGreaterThan(granted);
     }
 
     [Fact]
     public void Old_versions_are_compacted_before_the_quota_is_reached()
     {
-        var store = new KeyValueStore { QuotaBytes = 1 << 20 };
+        var store = new KeyValueStore { Limits = { QuotaBytes = 1 << 20 } };
         var compactions = 0;
         for (var i = 0; i < 20_000; i++)
         {
             Write(store, "key", ValueBytes);
-            store.SizeBytes.ShouldBeLessThan(store.QuotaBytes);
-            var revision = store.FindQuotaCompaction();
+            store.Space.SizeBytes.ShouldBeLessThan(store.Limits.QuotaBytes);
+            var revision = store.Compactions.FindSurplus();
             if (revision == 0) continue;
             compactions++;
             Compact(store, revision);
@@ -78,34 +78,34 @@ public sealed class StoreSizeTests
     [Fact]
     public void A_watch_does_not_keep_old_versions_when_memory_is_short()
     {
-        var store = new KeyValueStore { QuotaBytes = 1 << 20 };
+        var store = new KeyValueStore { Limits = { QuotaBytes = 1 << 20 } };
         using var watch = store.Watches.Open(new(new(default, "\0"u8.ToArray())), 0, static () => { });
         for (var i = 0; i < 5_000; i++)
         {
             Write(store, "key", ValueBytes);
-            if (store.FindQuotaCompaction() is > 0 and var revision) Compact(store, revision);
-            store.SizeBytes.ShouldBeLessThan(store.QuotaBytes);
+            if (store.Compactions.FindSurplus() is > 0 and var revision) Compact(store, revision);
+            store.Space.SizeBytes.ShouldBeLessThan(store.Limits.QuotaBytes);
         }
     }
 
     [Fact]
     public void A_store_without_old_versions_is_not_compacted()
     {
-        var store = new KeyValueStore { QuotaBytes = 1 << 20 };
+        var store = new KeyValueStore { Limits = { QuotaBytes = 1 << 20 } };
         for (var i = 0; i < 2_000; i++) Write(store, $"{i}", ValueBytes);
-        store.SizeBytes.ShouldBeGreaterThan(store.QuotaBytes);
-        store.FindQuotaCompaction().ShouldBe(0);
+        store.Space.SizeBytes.ShouldBeGreaterThan(store.Limits.QuotaBytes);
+        store.Compactions.FindSurplus().ShouldBe(0);
     }
 
     [Fact]
     public void A_delete_of_all_keys_at_the_quota_frees_their_memory()
     {
-        var store = new KeyValueStore { QuotaBytes = 1 << 20 };
-        for (var i = 0; store.SizeBytes < store.QuotaBytes; i++) Write(store, $"{i}", ValueBytes);
+        var store = new KeyValueStore { Limits = { QuotaBytes = 1 << 20 } };
+        for (var i = 0; store.Space.SizeBytes < store.Limits.QuotaBytes; i++) Write(store, $"{i}", ValueBytes);
         store.Apply(1, Command.Encode(CommandKind.Txn, Do(Delete("\0", ToTheEnd)))).IsSuccess.ShouldBeTrue();
-        Compact(store, store.FindQuotaCompaction());
-        store.SizeBytes.ShouldBeLessThan(store.QuotaBytes / 4);
-        store.CurrentIndex.Sizes.ShouldBe(RecountSizes(store));
+        Compact(store, store.Compactions.FindSurplus());
+        store.Space.SizeBytes.ShouldBeLessThan(store.Limits.QuotaBytes / 4);
+        store.Index.Current.Sizes.ShouldBe(RecountSizes(store));
     }
 
     private static void Write(KeyValueStore store, string key, int valueBytes) =>
@@ -114,7 +114,7 @@ public sealed class StoreSizeTests
     private static KeySizes RecountSizes(KeyValueStore store)
     {
         var builder = new KeyIndexBuilder();
-        foreach (var slot in store.CurrentIndex.All()) builder.Add(slot.Key, slot.Newest);
+        foreach (var slot in store.Index.Current.All()) builder.Add(slot.Key, slot.Newest);
         return builder.Sizes;
     }
 }

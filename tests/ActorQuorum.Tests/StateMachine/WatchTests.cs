@@ -146,7 +146,7 @@ public sealed class WatchTests
         for (var i = 2; i <= 100; i++) Apply(Do(Put("a", $"{i}")));
         Compact(100);
         Apply(Do(Put("b")));
-        _store.CurrentIndex.All().First().Newest.Older!.Older.ShouldBeNull();
+        _store.Index.Current.All().First().Newest.Older!.Older.ShouldBeNull();
     }
 
     [Fact]

@@ -34,12 +34,12 @@ public sealed class BlockedWriteTests
 
         _rig.Damage("a");
         _rig.Apply(Commands[name]).ShouldBeNull();
-        _rig.Store.BlockingValue.ShouldBeSameAs(_rig.Find("a"));
+        _rig.Store.Current.BlockingValue.ShouldBeSameAs(_rig.Find("a"));
         _rig.Damage("a");
         _rig.Digest.ShouldBe(Create().Digest);
 
         var result = _rig.Store.Continue();
-        for (; result is null; result = _rig.Store.Continue()) _rig.Store.BackgroundWork?.Invoke();
+        for (; result is null; result = _rig.Store.Continue()) _rig.Store.Current.BackgroundWork?.Invoke();
         (result.Error, result.Revision).ShouldBe((null, expected.Revision));
         result.Payload.Span.SequenceEqual(expected.Payload.Span).ShouldBeTrue();
         (_rig.Digest, _rig.UsedBytes, _rig.Memory.TakenBytes).ShouldBe((intact.Digest, intact.UsedBytes, 0));

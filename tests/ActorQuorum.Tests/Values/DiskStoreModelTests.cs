@@ -63,7 +63,7 @@ public sealed class DiskStoreModelTests
 
     private static readonly Gen<Step> s_indexStep = Gen.Frequency(
         (120, s_request),
-        (2, Gen.Constant(new Step("seal", pair => pair.Disk.Store.SealIndex()))),
+        (2, Gen.Constant(new Step("seal", pair => pair.Disk.Store.Files.SealIndex()))),
         (6, Gen.Constant(new Step("flush", pair => pair.Flush()))),
         (4, from first in Gen.Choose(0, 2)
             from count in Gen.Choose(1, 5)

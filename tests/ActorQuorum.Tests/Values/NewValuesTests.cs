@@ -46,7 +46,7 @@ public sealed class NewValuesTests
         _rig.Fill(1);
         _rig.Store.Begin(10, StoredText.Put("new", ValueRig.Text("new"))).ShouldNotBeNull();
         _rig.Store.Begin(11, StoredText.CompareAndSet(ValueRig.Key(0), _rig.Get(ValueRig.Key(0)), ValueRig.Text("later"))).ShouldBeNull();
-        _rig.Store.BackgroundWork!();
+        _rig.Store.Current.BackgroundWork!();
         _rig.Store.Announce();
         _rig.Values.New.SizeBytes.ShouldBe(1000);
     }

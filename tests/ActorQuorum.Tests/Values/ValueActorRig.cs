@@ -55,7 +55,7 @@ internal sealed class ValueActorRig
     {
         Run(TimeSpan.Zero);
         _actors.Storage.Clear();
-        _actors.Tell(_actors.Context.Upkeep, new TakeSnapshot(_rig.Store.Capture(), SnapshotRig.Metadata(_rig.Index)));
+        _actors.Tell(_actors.Context.Upkeep, new TakeSnapshot(_rig.Store.Files.Capture(), SnapshotRig.Metadata(_rig.Index)));
         Run(TimeSpan.FromSeconds(1));
         _actors.Storage.OfType<SnapshotEnded>().ShouldHaveSingleItem();
     }

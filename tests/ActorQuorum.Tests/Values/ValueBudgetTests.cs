@@ -102,11 +102,12 @@ public sealed class ValueBudgetTests
     [InlineData(FeatureLevel.ValueFiles, false)]
     public void Until_all_members_have_value_files_the_leader_compacts_for_their_memory(int level, bool compacts)
     {
-        var store = new KeyValueStore { Values = new(new SimulatedDisk(1), "data/values", ValueRig.Options), FormerQuotaBytes = 100_000 };
+        var store = new KeyValueStore { Values = new(new SimulatedDisk(1), "data/values", ValueRig.Options) };
+        store.Limits.FormerQuotaBytes = 100_000;
         store.RaiseLevel(1, level);
 
         for (var i = 0; i < 80; i++) store.Apply(2 + i, StoredText.Put("key", ValueRig.Text($"{i}")));
 
-        (store.FindQuotaCompaction() > 0).ShouldBe(compacts);
+        (store.Compactions.FindSurplus() > 0).ShouldBe(compacts);
     }
 }

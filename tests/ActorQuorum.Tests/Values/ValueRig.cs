@@ -67,10 +67,10 @@ internal sealed class ValueRig
     public CommandResult? Apply(ReadOnlyMemory<byte> command)
     {
         var result = Step(() => Store.Begin(++Index, command));
-        for (; result is null && Store is { BlockingValue: null, IndexFailure: null }; result = Step(Store.Continue))
+        for (; result is null && Store.Current is { BlockingValue: null, IndexFailure: null }; result = Step(Store.Continue))
         {
-            Forks += Store.BackgroundWork is null ? 0 : 1;
-            Store.BackgroundWork?.Invoke();
+            Forks += Store.Current.BackgroundWork is null ? 0 : 1;
+            Store.Current.BackgroundWork?.Invoke();
         }
 
         return result;
@@ -108,7 +108,7 @@ internal sealed class ValueRig
         Values.New.WriteAll();
         Values.Writer.Flush();
         var head = SnapshotRig.Head(Index) with { HasReferences = hasReferences };
-        using var capture = Store.CaptureOwn();
+        using var capture = Store.Files.CaptureOwn();
         using var writer = Snapshots.Begin(head);
         var references = hasReferences ? new ReferenceWriter(writer) : null;
         while (capture.WriteNext(references ?? (ISnapshotSink)writer, 1000)) writer.Flush();
@@ -149,7 +149,7 @@ internal sealed class ValueRig
     {
         Store = new(processors: _processors, memory: Memory) { Values = new(Files, ValueDirectory, _options) };
         Snapshots = new(Files, SnapshotDirectory, SnapshotRig.ClusterId, Values);
-        if (Snapshots.Restore(Store.BeginRestore, Notes) is null) Store.RaiseLevel(1, FeatureLevel.Current);
+        if (Snapshots.Restore(() => Store.BeginRestore(), Notes) is null) Store.RaiseLevel(1, FeatureLevel.Current);
         Values.Files.DeleteUnopened();
         Store.Announce();
     }

@@ -37,7 +37,7 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
         if (_isBusy) return;
         var index = Index;
         var isOutdated = index.MeasuredAt < index.Oldest || _checkedCompaction != index.Oldest;
-        if (index.HasFiles && isOutdated && _canMeasure && node.Store.IndexChanges.IsEmpty)
+        if (index.HasFiles && isOutdated && _canMeasure && node.Store.Files.IndexChanges.IsEmpty)
         {
             _canMeasure = false;
             Run(() => Measure(index));
@@ -57,7 +57,7 @@ internal sealed class IndexAccount(ActorHost context, Replica node, UpkeepDisk d
             if (index.MeasuredAt < index.Oldest)
             {
                 var history = index.MeasureHistory();
-                node.Store.IndexChanges.Add(current => current.SetMeasured(index, history));
+                node.Store.Files.IndexChanges.Add(current => current.SetMeasured(index, history));
                 context.Storage.Tell(IndexAdvanced.Instance);
             }
 

@@ -180,7 +180,7 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
             _sweep?.MovedBytes += _mover.MovedBytes - movedBefore;
             if (failure is not null) OnFailed(failure);
             if (step.Outputs is null) return;
-            node.Store.IndexChanges.Add(step, published: () => context.Upkeep.Tell(NodeTick.Instance));
+            node.Store.Files.IndexChanges.Add(step, published: () => context.Upkeep.Tell(NodeTick.Instance));
             context.Storage.Tell(IndexAdvanced.Instance);
         });
     }

@@ -163,7 +163,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             _repair = null;
             _failures = 0;
             _awaitsPublication = true;
-            node.Store.IndexChanges.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
+            node.Store.Files.IndexChanges.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
             {
                 repair.Dispose();
                 _awaitsPublication = false;

@@ -51,7 +51,7 @@ internal sealed class RangeDonor(Replica node, UpkeepDisk disk, ValueStore value
             RemoveLastRevision(page);
         }
 
-        return view.WasCompactedSince && !view.Keys.HasFiles ? null : new(request.Number, page.ToImmutable(), isLast);
+        return view.MayLackVersions ? null : new(request.Number, page.ToImmutable(), isLast);
     }
 
     /// <summary>Removes the versions of the last key's last revision, because some of them may be missing.</summary>

@@ -187,7 +187,7 @@ internal sealed class RequestRouter(
 
     private void AcceptCommand(Request request)
     {
-        var rejection = node.Store.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
+        var rejection = node.Store.Commands.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
         request.Processor = processor;
         if (rejection is null) Next.Add(request);
         else request.ReplyTo.Answer(rejection);
@@ -232,7 +232,7 @@ internal sealed class RequestRouter(
             if (TryRouteEach(request)) return;
 
             // A full store must not refuse the retry of a write that has succeeded.
-            if (request.Kind == RequestKind.Command && node.Store.FindEarlierResult(request.Outgoing) is { } earlier
+            if (request.Kind == RequestKind.Command && node.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
                 && node.View.State is var state && state.View.Revision >= earlier.Revision)
                 _answers.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);

@@ -107,7 +107,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
         Head = reader.Header with { HasReferences = true };
         Write((target, stepped) =>
         {
-            using var capture = received.CaptureOwn();
+            using var capture = received.Files.CaptureOwn();
             var sink = new ReferenceWriter(target);
             while (capture.WriteNext(sink, SnapshotFormat.BlockBytes)) stepped();
             sink.Complete();

@@ -32,7 +32,7 @@ internal sealed class ApplyBrake(ActorHost context, Replica node, SnapshotTrigge
 
     public void OnSliceApplied()
     {
-        if (node.Store.IndexFailure?.Message is not { } failure) return;
+        if (node.Store.Current.IndexFailure?.Message is not { } failure) return;
         _retryAt = context.Now + s_retryPause;
         if (failure == _loggedFailure) return;
         _loggedFailure = failure;

@@ -17,9 +17,9 @@ namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
 /// Applies committed entries in slices, because other actors share this thread, and publishes the state after each slice. A slice is
-/// limited by duration and by result size, since even a small transaction can return a large result. A command that deletes many keys
-/// spans several slices, and a command that is expensive or reads the disk runs on a worker thread. Applying pauses while too many new
-/// values wait to be written, and while a command needs a damaged value.
+/// limited by duration and by result size, since even a small transaction can return a large result. A command that is large or reads
+/// the disk runs on a worker thread. Applying pauses while too many new values wait to be written, and while a command needs a damaged
+/// value.
 /// </summary>
 internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots)
 {
@@ -86,11 +86,11 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             Report();
         }
 
-        _isPaced = _toApply.Count > 0 && _store.IsIndexAtRest && _brake.MustWait;
+        _isPaced = _toApply.Count > 0 && _store.Current.IsIndexAtRest && _brake.MustWait;
         if (_toApply.Count == 0 || _isWorkerBusy || _isPaced || MustWait) return;
         ApplySlice();
         _brake.OnSliceApplied();
-        if (_store.BlockingValue is { } damaged) SetBlocking(damaged);
+        if (_store.Current.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
         // The ElectionActor reads the published index in its next turn. Wake it only if it may be waiting for room in the apply window.
@@ -100,7 +100,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             context.Election.Tell(new Applied(_appliedIndex));
         }
 
-        var background = _store.BackgroundWork;
+        var background = _store.Current.BackgroundWork;
         Report(isPaused: background is null && _toApply.Count > 0 && !IsBlocked);
         if (background is not null) StartWorker(background);
     }
@@ -146,7 +146,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             snapshots.Restart(metadata);
         }
 
-        if (node.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) snapshots.OnValuesMoved();
+        snapshots.OnInstalled();
         install.Restore.Release();
         context.Election.Tell(new SnapshotInstalled(metadata));
         Report(isPaused: _toApply.Count > 0);
@@ -154,7 +154,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
 
     public void FreeMemory()
     {
-        _store.FreeMemory();
+        _store.Compactions.FreeBatch();
         Publish();
     }
 
@@ -162,7 +162,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     public void Report(bool isPaused = false)
     {
         if (_refusedIndex > 0) return;
-        var (leases, waits) = (_store.TakeLeaseChanges(), waiters.TakeEnded(_appliedIndex));
+        var (leases, waits) = (_store.Leases.TakeChanges(), waiters.TakeEnded(_appliedIndex));
         if (leases is null && waits.IsEmpty && !isPaused && _ownWrites.Count == 0 && !_hasSkippedEntries) return;
         context.Node.Tell(
             new StateApplied(leases, waits, isPaused) { OwnWrites = [.. _ownWrites], HasSkippedEntries = _hasSkippedEntries });
@@ -183,7 +183,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// <summary>A replay begins no purge. It may have ended before the restart, and a client that still waits asks again.</summary>
     private void ReportPurge()
     {
-        var (revision, index) = _store.LastPurge;
+        var (revision, index) = _store.Compactions.LastPurge;
         if (revision <= _reportedPurge || index <= node.Storage.RecoveredIndex) return;
         _reportedPurge = revision;
         context.Upkeep.Tell(new PurgeWanted(revision));
@@ -202,11 +202,11 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// </summary>
     private CommandResult? ContinueCommand(Entry entry)
     {
-        var (isLost, isNeeded) = (_healing is { Result: false }, _store.IsAnswerOmitted);
-        if (_healing is not null) _store.OmitAnswer(isLost);
+        var (isLost, isNeeded) = (_healing is { Result: false }, _store.Current.IsAnswerOmitted);
+        if (_healing is not null) _store.Current.IsAnswerOmitted = isLost;
         _healing = null;
         if (!isLost || !isNeeded) return _store.Continue();
-        var consent = _giveUps.FindConsent((KeyVersion)_store.BlockingValue!);
+        var consent = _giveUps.FindConsent((KeyVersion)_store.Current.BlockingValue!);
         if (consent is null && (!snapshots.IsAlone || node.View.Members.Count > 1 || entry.Index <= node.Storage.RecoveredIndex))
         {
             _store.Values!.Damaged.Lost.BlockedIndex = entry.Index;

@@ -50,7 +50,7 @@ internal sealed class GiveUpDecisions(ActorHost context, Replica node, SnapshotT
     /// <summary>Returns the command that refuses an entry, once. Returns null if there is none, or if it is too late.</summary>
     public GiveUpCommand? Take(long index)
     {
-        if (Find(index) is not { } logged || !node.Store.CanRefuse || !_carriedOut.Add(logged.Index)) return null;
+        if (Find(index) is not { } logged || node.Store.Current.HasChangedKeys || !_carriedOut.Add(logged.Index)) return null;
         LogRefusal(index);
         return logged.Command;
     }

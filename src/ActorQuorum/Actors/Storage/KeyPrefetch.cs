@@ -20,7 +20,7 @@ internal sealed class KeyPrefetch(Replica node)
     {
         var index = node.View.State.View.Index;
         var first = node.View.State.AppliedIndex + 2;
-        if (!index.HasFiles || first <= _fetchedIndex) return work;
+        if (first <= _fetchedIndex) return work;
         List<Entry> next = [.. waiting.SkipWhile(entry => entry.Index < first).Take(MaxFetchedEntries)];
         return work + (() => Fetch(index, next));
     }

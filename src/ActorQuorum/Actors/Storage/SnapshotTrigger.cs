@@ -69,7 +69,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     /// <summary>Whether writing the recent changes would take much of a small disk.</summary>
     private bool IsTreeTooLarge =>
-        node.Store.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
+        node.Store.Files.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
 
     /// <summary>Whether large deletes have sealed trees that take much memory, or that keep many layers from being merged.</summary>
     private bool HasManyTrees => node.View.State.View.Index.Older is { HasTrees: true } layers
@@ -100,6 +100,12 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     public void OnValuesMoved() => _haveValuesMoved = true;
 
+    /// <summary>A received snapshot is replaced by one that refers to this node's own files.</summary>
+    public void OnInstalled()
+    {
+        if (node.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) OnValuesMoved();
+    }
+
     /// <summary>Asks for a snapshot without the usual pause, because upkeep needs the room of the old files.</summary>
     public void OnFilesReplaced()
     {
@@ -117,16 +123,16 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     {
         (_metadata, _applied) = (metadata, (metadata.Index, metadata.Term));
         (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
-        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, node.View.State.StoreBytes, node.Store.VersionsWritten);
+        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, node.View.State.StoreBytes, node.Store.Index.VersionsWritten);
     }
 
     public void TakeIfDue()
     {
         WaitsForRest = false;
         if (_isCapturing || _applied.Index == 0) return;
-        var isIndexFull = (node.Store.IndexFullness >= 1 || IsTreeTooLarge || HasManyTrees) && context.Now >= _retryAt;
+        var isIndexFull = (node.Store.Files.IndexFullness >= 1 || IsTreeTooLarge || HasManyTrees) && context.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
-        if (node.Store.WantsIndexFiles && !TrySealIndex()) return;
+        if (node.Store.Files.WantsIndexFiles && !TrySealIndex()) return;
         Restart(Metadata);
         if (node.Snapshots is null && !_isRequested)
         {
@@ -136,17 +142,17 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         }
 
         (_isCapturing, _isRequested) = (true, false);
-        context.Upkeep.Tell(new TakeSnapshot(node.Store.CaptureOwn(), _metadata));
+        context.Upkeep.Tell(new TakeSnapshot(node.Store.Files.CaptureOwn(), _metadata));
     }
 
     private bool TrySealIndex()
     {
-        WaitsForRest = !node.Store.IsIndexAtRest;
+        WaitsForRest = !node.Store.Current.IsIndexAtRest;
         if (WaitsForRest) return false;
         var state = node.View.State;
-        if (!state.View.Keys.HasFiles)
+        if (!state.View.Index.HasFiles)
             node.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", node.Name, state.View.Keys.Live);
-        node.Store.SealIndex();
+        node.Store.Files.SealIndex();
         node.View.State = node.Store.Publish(state.AppliedIndex, state.AppliedTerm);
         node.Store.Announce();
         return true;
@@ -155,7 +161,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// <summary>Without a disk, there is no pause once the log has grown by half the quota, because the log then takes memory.</summary>
     private bool IsDue() =>
         (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
-            || node.Store.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * node.SnapshotOptions.Entries)
+            || node.Store.Index.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * node.SnapshotOptions.Entries)
             || (IsWanted && context.Now >= _retryAt) || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
-        && (context.Now >= _notBefore || (node.Snapshots is null && _bytesSince >= node.Store.QuotaBytes / 2));
+        && (context.Now >= _notBefore || (node.Snapshots is null && _bytesSince >= node.Store.Limits.QuotaBytes / 2));
 }

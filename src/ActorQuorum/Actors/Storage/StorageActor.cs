@@ -73,10 +73,10 @@ internal sealed class StorageActor : TurnActor
     {
         if (_isStopping) return;
         _writer.Start();
-        if (!_node.Store.IndexChanges.IsEmpty) _applier.FreeMemory();
+        if (!_node.Store.Files.IndexChanges.IsEmpty) _applier.FreeMemory();
         _node.Disk?.SnapshotBytes = _node.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
         var (view, space) = (_node.View, _node.Disk?.Measure() ?? DiskSpace.Enough);
-        _node.Store.DiskRoomBytes = _node.Disk?.RoomBytes;
+        _node.Store.Limits.DiskRoomBytes = _node.Disk?.RoomBytes;
         if (space != view.DiskSpace)
         {
             view.DiskSpace = space;

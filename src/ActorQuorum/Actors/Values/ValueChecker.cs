@@ -66,7 +66,7 @@ internal sealed class ValueChecker(ActorHost context, Replica node, UpkeepDisk d
 
         // Index files keep compacted versions until they are merged.
         var view = node.View.State.View;
-        if (problem == ValueProblem.Damaged && (!view.Keys.HasFiles || LostKey.IsInUse(view, version)))
+        if (problem == ValueProblem.Damaged && (!view.Index.HasFiles || LostKey.IsInUse(view, version)))
         {
             _hasFoundDamage = true;
             _ = values.Damaged.Report(version);

@@ -88,7 +88,7 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
                 SnapshotBytes = SnapshotBytes,
                 EmptiesUpTo = EmptiesUpTo,
             };
-            if (node.View.State.View.Keys.HasFiles) (Wanted, _pass) = (_pass, null);
+            if (node.View.State.View.Index.HasFiles) (Wanted, _pass) = (_pass, null);
         }
     }
 

@@ -114,8 +114,8 @@ internal sealed class EtcdSnapshotReader
 
         var store = new KeyValueStore();
         var index = keys.Build(_leases);
-        store.ReplaceState(index, keys.Revision, index.History.Oldest, auth, AlarmSet.None, FeatureLevel.WriteSessions, new());
-        CheckQuotas(store.SizeBytes, index.Sizes.DiskBytes);
+        store.ReplaceState(new(index, keys.Revision, index.History.Oldest, auth, AlarmSet.None, FeatureLevel.WriteSessions));
+        CheckQuotas(store.Space.SizeBytes, index.Sizes.DiskBytes);
         if (_hasCorruptAlarm) _warnings.Add("etcd had raised the alarm CORRUPT. Check that this snapshot comes from a healthy member.");
         Warn(keys.OrphanCount, "Keys whose lease does not exist are kept without a lease");
         Warn(users.UnusablePasswordCount, "Users whose stored password is not a bcrypt hash cannot log in, as in etcd");
@@ -155,7 +155,7 @@ internal sealed class EtcdSnapshotReader
             throw _file.Damaged("a lease has a wrong id or time to live");
         var ttlSeconds = Math.Max(lease.TtlSeconds, LeaseTable.MinTtlSeconds);
         _leases.Add(lease.Id, (ttlSeconds, Math.Clamp(lease.RemainingSeconds, 0, ttlSeconds) * TimeSpan.MillisecondsPerSecond));
-        CheckQuotas((long)_leases.Count * KeyValueStore.LeaseBytes, diskBytes: 0);
+        CheckQuotas((long)_leases.Count * StoreSpace.LeaseBytes, diskBytes: 0);
     }
 
     private void CheckQuotas(long memoryBytes, long diskBytes)

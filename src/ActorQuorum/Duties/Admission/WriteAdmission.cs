@@ -127,7 +127,7 @@ internal sealed class WriteAdmission : IDuty
     {
         var index = _context.State.View.Keys;
         _expiryBytes += WriteClasses.EstimateKeys(index.Leases.Find(lease)?.KeyCount ?? 0, index);
-        return index.HasFiles && _expiryBytes >= RemovalBytes;
+        return _expiryBytes >= RemovalBytes;
     }
 
     public void EndExpiry()

@@ -38,13 +38,13 @@ internal sealed class HeapWatch : IDuty
         var values = _node.View.Values;
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.UpkeepMemoryBytes)
             + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.Found.MaxBytes
-            + _node.Store.DeferredTreeBytes;
+            + _node.Store.Index.DeferredBytes;
         var (nodes, othersBytes) = account.Report(this, heldBytes);
 
         // The node can fail on another thread during this tick.
         if (_lifetime.HasEnded) account.Remove(this);
         if (_node.Options.Log.QuotaBytes is null)
-            _node.Store.QuotaBytes = ShareQuota(_node.Options.Log.GetQuotaBytes(_node.Options.Storage), nodes, othersBytes);
+            _node.Store.Limits.QuotaBytes = ShareQuota(_node.Options.Log.GetQuotaBytes(_node.Options.Storage), nodes, othersBytes);
         Update(FindProblem(account));
     }
 

@@ -94,7 +94,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         var isLimitReached = _limits.IsReached;
         if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
-            return state.View is { Keys.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
+            return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
         Blocked.OnWriteRefused();
         var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"

@@ -88,10 +88,13 @@ internal sealed partial class RaftInstance
         var configured = OwnIdentity.Find(services.Files, options);
         var machine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
         {
-            QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
-            IsQuotaFixed = options.Log.QuotaBytes is not null,
-            FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
-            DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
+            Limits =
+            {
+                QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
+                IsQuotaFixed = options.Log.QuotaBytes is not null,
+                FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
+                DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
+            },
         };
         var storage = LiveStorage.Open(
             services.Files, options, configured, services.Incarnations.Next, machine, isRestart, services.Opening);
@@ -170,7 +173,7 @@ internal sealed partial class RaftInstance
     public void ForgetKeys()
     {
         var state = Actors.View.State;
-        _store.ReplaceState(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level, new());
+        _store.ReplaceState(new(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level));
         Actors.View.State = state with { View = _store.View };
     }
 

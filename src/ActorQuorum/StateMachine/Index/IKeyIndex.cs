@@ -24,8 +24,8 @@ internal interface IKeyReader
 
     LeaseTable Leases { get; }
 
-    /// <summary>Whether a read can need the disk.</summary>
-    bool HasFiles { get; }
+    /// <summary>Returns the most memory that a version takes only because it has been read.</summary>
+    long MeasureLoaded(KeyVersion version);
 
     bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found);
 

@@ -53,6 +53,7 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>The runs below the tree. After the first run is added, the set is never empty.</summary>
     public RunSet Older { get; private set; } = RunSet.Empty;
 
+    /// <inheritdoc cref="KeyIndexRoot.HasFiles"/>
     public bool HasFiles => !Older.IsEmpty;
 
     /// <inheritdoc cref="KeyIndexRoot.MeasuredAt"/>
@@ -94,6 +95,8 @@ internal sealed class KeyIndex : IKeyIndex
 
     public int? TryListFirst(KeyInterval interval, Span<KeyVersion> found) => Current.TryListFirst(interval, found);
 
+    public long MeasureLoaded(KeyVersion version) => Older.IsEmpty ? 0 : Sizes.Measure(version, withKey: true).Keys;
+
     public int? TryCount(KeyInterval interval, long revision) => Current.TryCount(interval, revision);
 
     public LiveKeys Scan(KeyInterval interval, long revision = IKeyReader.Newest) => Current.Scan(interval, revision);
@@ -125,13 +128,14 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
-    /// <param name="removals">The limits for removals. Null gives each deleted key a tombstone.</param>
+    /// <param name="removals">The limits for removals. Without them, or without runs, each deleted key gets a tombstone.</param>
     public KeyIndex Fork(ValueStoreOptions? removals = null)
     {
         _edition++;
         return new(_root, _live, Sizes, new(), Leases)
         {
-            _edition = _edition, _treeBytes = _treeBytes, _parent = Current, _removals = removals, Older = Older, Journals = Journals,
+            _edition = _edition, _treeBytes = _treeBytes, _parent = Current, Older = Older, Journals = Journals,
+            _removals = Older.IsEmpty ? null : removals,
         };
     }
 
@@ -151,7 +155,7 @@ internal sealed class KeyIndex : IKeyIndex
         Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
     /// <summary>Returns the live version of a key in the older runs, or null if there is none, or if the tree has the key.</summary>
-    public KeyVersion? FindBelowTree(ReadOnlySpan<byte> key) => _root.Find(key) is null ? Older.FindLive(key) : null;
+    public KeyVersion? FindBelowTree(ReadOnlySpan<byte> key) => !Older.IsEmpty && _root.Find(key) is null ? Older.FindLive(key) : null;
 
     /// <summary>Makes a final put that reads no file. <paramref name="below"/> comes from <see cref="FindBelowTree"/>.</summary>
     public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>

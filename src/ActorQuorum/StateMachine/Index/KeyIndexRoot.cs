@@ -48,7 +48,11 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
 
     public StoredBytes TreeBytes { get; init; }
 
+    /// <summary>Whether snapshots list the index as files. Only code that writes files or counts their room needs to know.</summary>
     public bool HasFiles => !Older.IsEmpty;
+
+    /// <summary>Whether a later compaction cuts versions off this root. With runs, a merge drops them, and no root changes.</summary>
+    public bool LosesCompactedVersions => Older.IsEmpty;
 
     /// <summary>Whether later puts can appear in the tree.</summary>
     public bool HidesLaterPuts { get; init; }
@@ -118,9 +122,12 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         return count;
     }
 
+    public long MeasureLoaded(KeyVersion version) => Older.IsEmpty ? 0 : Sizes.Measure(version, withKey: true).Keys;
+
     /// <summary>Undoes the later changes, unless there are more changes than keys.</summary>
     public int? TryCount(KeyInterval interval, long revision)
     {
+        if (LosesCompactedVersions) return null;
         var count = Count(interval);
         if (Revision - revision > count) return null;
         var allowed = count;

@@ -98,7 +98,7 @@ internal static class KeyValueAnswer
         ReadMeter.Expect(2L * selected);
 
         // Decoding a page from the index files twice would cost more than keeping it.
-        var page = root.HasFiles && selected <= MaxPageKeys ? new List<KeyVersion>(selected) : null;
+        var page = selected <= MaxPageKeys ? new List<KeyVersion>(selected) : null;
         var keyBytes = 0L;
         using var sizing = root.Scan(fields.Interval, revision);
         for (; remaining > 0 && sizing.MoveNext(); remaining--)

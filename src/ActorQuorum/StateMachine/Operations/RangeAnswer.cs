@@ -25,8 +25,8 @@ internal static class RangeAnswer
     public static EncodedAnswer? Encode(
         IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
     {
-        // Kubernetes reads each later page of a list at the revision of the first. With index files, no compaction changes a root.
-        var isOldPage = revision != IKeyReader.Newest && root.HasFiles && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
+        // Kubernetes reads each later page of a list at the revision of the first.
+        var isOldPage = revision != IKeyReader.Newest && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
         var oldCount = isOldPage ? root.TryCount(fields.Interval, revision) : null;
         if ((revision != IKeyReader.Newest && oldCount is null) || !fields.IsInKeyOrder)
         {
@@ -58,7 +58,7 @@ internal static class RangeAnswer
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
 
         // A short range is kept, because scanning the index files twice would cost more.
-        var isShort = root.HasFiles && revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxKeptKeys;
+        var isShort = revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxKeptKeys;
         List<KeyVersion>? kept = isShort ? [] : null;
         foreach (var slot in root.Scan(fields.Interval, revision))
         {
@@ -67,7 +67,7 @@ internal static class RangeAnswer
             kept?.Add(slot.Newest);
             if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
             matches++;
-            if (root.HasFiles) loadedBytes += root.Sizes.Measure(slot.Newest, withKey: true).Keys;
+            loadedBytes += root.MeasureLoaded(slot.Newest);
             sizeBytes += KeyValueAnswer.GetSize(slot, fields.KeysOnly);
         }
 
@@ -86,7 +86,7 @@ internal static class RangeAnswer
         var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
         var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
         var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
-        var budget = isQuery || (root.HasFiles && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
+        var budget = isQuery || (loadedBytes > 0 && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
         if (budget?.TryTakeAnswer(workBytes) == false) return new EncodedAnswer(isQuery ? workBytes : sizeBytes, default);
         try
         {

@@ -118,7 +118,7 @@ internal ref struct RequestCost
         var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
 
         // Every member loads the keys up to twice the limit of such a range, whether or not it builds the response.
-        if (ScansHistory && _index.HasFiles && _revision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
+        if (ScansHistory && _revision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
             && range.Limit > 0 && !FitsIntoMemory(range))
             return false;
 
@@ -147,7 +147,7 @@ internal ref struct RequestCost
 
         try
         {
-            var isCounted = _index.HasFiles && !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
+            var isCounted = !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
             var count = isCounted ? _index.Count(interval) : (int?)null;
             if (count > _keysLeft) return false;
             return count == 0 ? _bytesLeft >= 0 : TryScan(interval, limit, readsValues, revision);
@@ -163,7 +163,7 @@ internal ref struct RequestCost
         var (count, sizeBytes) = (0L, 0L);
         using var scan = _index.Scan(range.Interval, range.Revision > 0 ? range.Revision : IKeyReader.Newest);
         for (; count / 2 < range.Limit && scan.MoveNext(); count++)
-            sizeBytes += _index.Sizes.Measure(scan.Current.Newest, withKey: true).Keys;
+            sizeBytes += _index.MeasureLoaded(scan.Current.Newest);
         return count <= range.Limit || sizeBytes <= MaxLoadedBytes;
     }
 

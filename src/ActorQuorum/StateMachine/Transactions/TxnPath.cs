@@ -74,7 +74,7 @@ internal sealed class TxnPath
             _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
 
             // Any operation can find that it needs an index file.
-            _dependsOnWrites |= index.HasFiles && (Operations > 0 || !traits.IsOnOneKey);
+            _dependsOnWrites |= Operations > 0 || !traits.IsOnOneKey;
             _dependsOnWrites |= traits.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && traits.DependsOnState);
             Operations++;
         }

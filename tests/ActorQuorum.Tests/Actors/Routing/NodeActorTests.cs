@@ -60,7 +60,8 @@ public sealed class NodeActorTests
         _node.Turn(NodeRig.Other);
         _node.Peers.Take();
 
-        _node.Tell(new FromPeer(NodeRig.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, store.Auth.Version + usersAhead)));
+        var users = store.View.Auth.Version + usersAhead;
+        _node.Tell(new FromPeer(NodeRig.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, users)));
         _node.Apply(1);
 
         _node.Peers.Sent.ShouldBe(isHashed ? [] : [new DigestReply(7, null)]);

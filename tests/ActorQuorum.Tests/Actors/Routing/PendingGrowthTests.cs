@@ -89,13 +89,13 @@ public sealed class PendingGrowthTests
     {
         var store = new KeyValueStore();
         store.Apply(1, Command.Encode(CommandKind.LeaseGrant, new LeaseGrantRequest { ID = 1, TTL = 10 }));
-        var before = store.SizeBytes;
+        var before = store.Space.SizeBytes;
         var command = Command.Encode(
             CommandKind.Txn, Txns.Do([.. Enumerable.Range(1, puts).Select(i => Txns.Put($"{(char)i}", "", lease: 1))]));
 
         store.Apply(2, command).Error.ShouldBeNull();
 
-        CommandGrowth.GetMaxBytes(command).ShouldBeInRange(store.SizeBytes - before, 2 * (store.SizeBytes - before));
+        CommandGrowth.GetMaxBytes(command).ShouldBeInRange(store.Space.SizeBytes - before, 2 * (store.Space.SizeBytes - before));
     }
 
     private static ReadOnlyMemory<byte> Puts(int count) =>

@@ -248,7 +248,7 @@ public sealed class SnapshotReceivingTests
     private static void ShouldHaveTheSnapshot(UpkeepActorRig rig)
     {
         var store = new KeyValueStore();
-        new SnapshotFiles(rig.Disk, SnapshotRig.Directory, SnapshotRig.ClusterId).Restore(store.BeginRestore, []).ShouldNotBeNull();
+        new SnapshotFiles(rig.Disk, SnapshotRig.Directory, SnapshotRig.ClusterId).Restore(() => store.BeginRestore(), []).ShouldNotBeNull();
         SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(SnapshotRig.Store(9)));
     }
 

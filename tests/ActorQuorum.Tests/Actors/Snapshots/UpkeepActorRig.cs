@@ -78,7 +78,8 @@ internal sealed class UpkeepActorRig
     /// <summary>Writes a snapshot up to entry 9 directly to disk, bypassing the actor.</summary>
     public SnapshotFile StoreSnapshot() => SnapshotRig.Take(Snapshots, SnapshotRig.Head(9), SnapshotRig.Store(9));
 
-    public void Take(long index, int puts = 9) => Tell(new TakeSnapshot(SnapshotRig.Store(puts).Capture(), SnapshotRig.Metadata(index)));
+    public void Take(long index, int puts = 9) =>
+        Tell(new TakeSnapshot(SnapshotRig.Store(puts).Files.Capture(), SnapshotRig.Metadata(index)));
 
     /// <summary>Blocks disk work until <see cref="ReleaseDisk"/> is called.</summary>
     public void HoldDisk() => _thread.IsHeld = true;

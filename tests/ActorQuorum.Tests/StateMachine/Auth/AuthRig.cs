@@ -15,7 +15,7 @@ internal sealed class AuthRig
 
     public KeyValueStore Store { get; } = new();
 
-    public AuthState State => Store.Auth;
+    public AuthState State => Store.View.Auth;
 
     public static AuthRig Enabled()
     {

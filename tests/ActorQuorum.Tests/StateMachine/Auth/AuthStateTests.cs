@@ -89,9 +89,9 @@ public sealed class AuthStateTests
 
         var restored = StoreHelpers.Restore(StateStream.Of(rig.Store));
 
-        restored.Auth.Encode().ShouldBe(rig.State.Encode());
-        restored.Auth.IsEnabled.ShouldBeTrue();
-        restored.Auth.Users["alice"].CredentialRevision.ShouldBe(rig.State.Revision);
+        restored.View.Auth.Encode().ShouldBe(rig.State.Encode());
+        restored.View.Auth.IsEnabled.ShouldBeTrue();
+        restored.View.Auth.Users["alice"].CredentialRevision.ShouldBe(rig.State.Revision);
         ContentDigest.Compute(restored.View).ShouldBe(ContentDigest.Compute(rig.Store.View));
         rig.MustApply("user add bob");
         ContentDigest.Compute(restored.View).ShouldNotBe(ContentDigest.Compute(rig.Store.View));
@@ -123,7 +123,7 @@ public sealed class AuthStateTests
         foreach (var change in changes)
         {
             _rig.MustApply(change);
-            versions.Add(_rig.Store.Auth.Version);
+            versions.Add(_rig.Store.View.Auth.Version);
         }
 
         versions.ShouldBe(versions.Distinct());

@@ -267,11 +267,11 @@ public sealed class ProcessorTests
     {
         var store = new ProcessorRig(("known", (_, _) => default)).Store;
 
-        store.Validate(ProcessFields.Encode("known", default), out var known).ShouldBeNull();
-        store.Validate(ProcessFields.Encode("unknown", default), out var unknown).ShouldBeNull();
-        store.Validate(Command.AddPrefix(new byte[2], CommandKind.Put), out var none).ShouldBeNull();
+        store.Commands.Validate(ProcessFields.Encode("known", default), out var known).ShouldBeNull();
+        store.Commands.Validate(ProcessFields.Encode("unknown", default), out var unknown).ShouldBeNull();
+        store.Commands.Validate(Command.AddPrefix(new byte[2], CommandKind.Put), out var none).ShouldBeNull();
         (known, unknown, none).ShouldBe(("known", "unknown", null));
-        store.Validate(ProcessFields.Encode("no name", default), out _)!.Code.ShouldBe(3);
+        store.Commands.Validate(ProcessFields.Encode("no name", default), out _)!.Code.ShouldBe(3);
     }
 
     [Fact]

@@ -53,16 +53,16 @@ public sealed class BackgroundTxnTests
     {
         _store.Apply(1, Command.Encode(CommandKind.Put, Put("k0000").RequestPut));
         _store.Apply(1, Command.Encode(CommandKind.Put, Put("k0000").RequestPut));
-        using (_store.Capture())
+        using (_store.Files.Capture())
             _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = _store.Revision }));
         var work = Begin(Do(Put("a"), Get("k", "l")));
 
-        _store.FreeMemory();
-        _store.IsFreeing.ShouldBeTrue();
+        _store.Compactions.FreeBatch();
+        _store.Compactions.IsFreeing.ShouldBeTrue();
 
         work();
         _store.Continue().ShouldNotBeNull();
-        _store.IsFreeing.ShouldBeFalse();
+        _store.Compactions.IsFreeing.ShouldBeFalse();
     }
 
     /// <summary>Otherwise the leader would refuse to renew a lease that it has already granted.</summary>
@@ -72,8 +72,8 @@ public sealed class BackgroundTxnTests
         _store.Apply(1, Command.Encode(CommandKind.LeaseGrant, new LeaseGrantRequest { ID = 7, TTL = 60 }));
         Begin(Do(Delete("k", "l")));
 
-        _store.TakeLeaseChanges().ShouldNotBeNull().Changes.Single().Id.ShouldBe(7);
-        _store.TakeLeaseChanges().ShouldBeNull();
+        _store.Leases.TakeChanges().ShouldNotBeNull().Changes.Single().Id.ShouldBe(7);
+        _store.Leases.TakeChanges().ShouldBeNull();
     }
 
     private static string Format(CommandResult result) => FormatResponse(TxnResponse.Parser.ParseFrom(result.Payload.Span));
@@ -81,6 +81,6 @@ public sealed class BackgroundTxnTests
     private Action Begin(TxnRequest txn)
     {
         _store.Begin(1, Command.Encode(CommandKind.Txn, txn)).ShouldBeNull();
-        return _store.BackgroundWork.ShouldNotBeNull();
+        return _store.Current.BackgroundWork.ShouldNotBeNull();
     }
 }

@@ -94,7 +94,7 @@ public sealed class TxnMemoryTests
         var result = store.Begin(1, command, isAwaited);
         while (result is null)
         {
-            store.BackgroundWork?.Invoke();
+            store.Current.BackgroundWork?.Invoke();
             result = store.Continue();
         }
 

@@ -30,7 +30,7 @@ internal static class JournalCommands
     {
         Invariant.Check(Command.IsForJournal(kind), $"{kind} is not a command of a journal");
         var knowsClusters = level >= FeatureLevel.JournalClusters;
-        var before = index.HasFiles ? index.Freeze() : null;
+        var before = index.Freeze();
         try
         {
             var outcome = kind switch
@@ -49,7 +49,7 @@ internal static class JournalCommands
         {
             return new(new Refusal(DataLoss, $"actorquorum: {damage.Message}"));
         }
-        catch (ValueUnavailableException) when (before is not null)
+        catch (ValueUnavailableException)
         {
             index.Revert(before);
             throw;

@@ -1,0 +1,181 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>
+/// Applies compactions, and frees what they leave. A compaction makes older revisions unreadable at once. Their memory is freed in steps,
+/// which clients cannot notice, because reads and hashes already ignore those versions.
+/// </summary>
+internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCommand current)
+{
+    /// <summary>A batch covers most compactions. It takes only milliseconds, even if each version removes a key from the tree.</summary>
+    private const int DropsPerBatch = 8 << 10;
+
+    /// <summary>Each command frees this many versions, and two more for each that it writes. So freeing outpaces writing.</summary>
+    private const int DropsPerCommand = 16;
+
+    private bool _hasVersionsToDrop;
+    private int _captures;
+
+    /// <summary>The highest revision of a <see cref="JournalPurge"/>, and the entry of the last one. Snapshots do not have it.</summary>
+    public (long Revision, long Index) LastPurge { get; private set; }
+
+    /// <inheritdoc cref="PublishedState.IsFreeing"/>
+    public bool IsFreeing => _hasVersionsToDrop || (Index.HasFiles && Index.MeasuredAt < Index.History.Oldest);
+
+    private KeyIndex Index => state.Index;
+
+    private long Compacted => state.Compacted.Value;
+
+    public CommandResult Compact(ReadOnlyMemory<byte> request)
+    {
+        if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (fields.Revision > state.Revision) return state.Refuse(Refusal.FutureRevision);
+        if (fields.Revision <= Compacted) return state.Refuse(Refusal.Compacted);
+        CompactTo(state.Gaps.RoundUp(fields.Revision));
+        return state.Answer();
+    }
+
+    /// <summary>Compacts the events of one revision too. If that is the newest revision, an empty one follows it.</summary>
+    public CommandResult CompactPast(ReadOnlyMemory<byte> request)
+    {
+        if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (fields.Revision != Compacted) return state.Refuse(Refusal.Compacted);
+        if (state.Revision == fields.Revision)
+        {
+            Index.History.AddEmptyRevision();
+            state.SetRevision(state.Revision + 1);
+        }
+
+        CompactTo(state.Gaps.RoundUp(fields.Revision + 1));
+        return state.Answer();
+    }
+
+    public CommandResult CompactJournals(ReadOnlyMemory<byte> request)
+    {
+        if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        CompactJournalsTo(fields.Revision);
+        return state.Answer();
+    }
+
+    public CommandResult Purge(long index, JournalPurge purge)
+    {
+        if (purge.Revision > state.Revision) return state.Refuse(Refusal.FutureRevision);
+        if (purge.Revision > Index.Journals.Compacted) CompactJournalsTo(purge.Revision);
+        LastPurge = (Math.Max(LastPurge.Revision, purge.Revision), index);
+        return state.Answer(purge.Report.ToArray());
+    }
+
+    public void CompactTo(long revision)
+    {
+        state.Compacted.Raise(revision);
+        state.MarkChanged();
+        _hasVersionsToDrop = true;
+        Drop(DropsPerBatch);
+    }
+
+    /// <inheritdoc cref="PublishedState.SurplusRevision"/>
+    public long FindSurplus()
+    {
+        // Do not start another compaction while the previous one is still freeing memory.
+        var share = IsFreeing ? 1 : space.ShareToKeep;
+        if (share >= 1) return 0;
+        var revision = Index.HasFiles
+            ? EstimateOldestWithin(share)
+            : Index.History.FindOldestWithin((long)(share * Index.Sizes.History.Sum));
+        return revision > Compacted ? revision : 0;
+    }
+
+    /// <summary>Frees a batch of versions, unless a command is unfinished.</summary>
+    public void FreeBatch()
+    {
+        if (!current.IsUnfinished) Drop(DropsPerBatch);
+    }
+
+    public void OnCommandApplied(long versionsWritten) => Drop(DropsPerCommand + (2 * versionsWritten));
+
+    public void OnStateReplaced() => _hasVersionsToDrop = true;
+
+    /// <summary>Keeps all versions for a snapshot that is being written. Any thread can end that, by calling the result once.</summary>
+    public Action Postpone()
+    {
+        Interlocked.Increment(ref _captures);
+        return () => Interlocked.Decrement(ref _captures);
+    }
+
+    private void CompactJournalsTo(long wanted)
+    {
+        var revision = Math.Clamp(wanted, Index.Journals.Compacted, state.Revision);
+        state.Compacted.RaiseJournals(revision);
+        Index.CompactJournals(revision);
+        CompactTo(Compacted);
+    }
+
+    private void Drop(long limit)
+    {
+        if (!_hasVersionsToDrop) return;
+        if (!Index.HasFiles) DropFromTree(limit);
+        else if (limit >= DropsPerBatch) ReleaseToMerges();
+    }
+
+    private void DropFromTree(long limit)
+    {
+        if (Volatile.Read(ref _captures) > 0) return;
+
+        // Watches often lag by a few revisions. Keep the versions that they still need, unless space is short.
+        var hasValueFiles = Index.Sizes.DiskBytes > 0;
+        var oldest = space.IsNearQuota
+            ? Compacted
+            : Math.Min(Compacted, state.Watches.GetOldestNeeded(state.Revision, isExact: hasValueFiles));
+        var dropped = Index.Compactor.Drop(oldest, limit);
+
+        // Also free the values that were overwritten or deleted exactly at the compaction revision. Otherwise, compacting right after a
+        // large delete would free no space, and puts could be refused until the next compaction.
+        if (dropped < limit && (hasValueFiles || space.IsNearQuota)) dropped += Index.Compactor.DropBeforeOldest(limit - dropped);
+        dropped += Index.Compactor.DropJournals(limit - dropped);
+        _hasVersionsToDrop = dropped == limit || oldest < Compacted;
+
+        // The old view would keep the versions in memory.
+        if (dropped > 0) state.MarkChanged();
+    }
+
+    /// <summary>Lets merges drop what is compacted. It keeps the versions that watches still need, unless space is short.</summary>
+    private void ReleaseToMerges()
+    {
+        var watches = state.Watches;
+        var needed = state.Revision;
+        if (!space.IsNearQuota)
+        {
+            var retainedShare = (double)watches.RetainedBytes / Math.Max(1, Index.Sizes.History.Sum);
+            if (watches.Count > 0) needed = Math.Max(watches.FindReadByAll(), EstimateOldestWithin(retainedShare));
+            needed = Math.Min(needed, watches.Holds.Oldest);
+        }
+
+        Index.History.CompactTo(Math.Min(Compacted, needed));
+        _hasVersionsToDrop = Index.History.Oldest < Compacted;
+        state.MarkChanged();
+    }
+
+    /// <summary>Returns the revision after which this share of the history lies. It assumes equal revisions, and reads no file.</summary>
+    private long EstimateOldestWithin(double share)
+    {
+        var first = Math.Max(0, Index.MeasuredAt);
+        if (share >= 1) return first;
+        var skipped = state.Gaps.Since(first).All.Sum(gap => gap.After - 1 - Math.Max(first, gap.Before));
+        return state.Gaps.Subtract(state.Revision, (long)(share * (state.Revision - first - skipped)));
+    }
+}

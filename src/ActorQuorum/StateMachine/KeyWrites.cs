@@ -1,0 +1,147 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>Applies the commands that change keys. A write that is large, or needs the disk, runs on a fork.</summary>
+internal sealed class KeyWrites(StoreState state, CurrentCommand current, ProcessorSet processors)
+{
+    private const int MaxDirectDeletes = 16;
+    private const int MaxDirectKeyBytes = 4 << 10;
+
+    private KeyIndex Index => state.Index;
+
+    public static bool Handles(CommandKind kind) =>
+        kind is CommandKind.Put or CommandKind.PutBatch or CommandKind.DeleteRange or CommandKind.Txn or CommandKind.Process
+        || Command.IsForJournal(kind);
+
+    /// <summary>Reads the keys of a small delete. Returns null if they are many, or very long.</summary>
+    public static List<KeyVersion>? TryListFew(IEnumerable<KeyVersion> keys, int count)
+    {
+        if (count > MaxDirectDeletes) return null;
+        List<KeyVersion> few = new(count);
+        foreach (var version in keys)
+        {
+            if (count > 1 && version.Key.Length > MaxDirectKeyBytes) return null;
+            few.Add(version);
+        }
+
+        return few;
+    }
+
+    /// <summary>A node with processors applies commands on a thread of its own, so a processor may wait for the disk.</summary>
+    public CommandResult? Write(long index, CommandKind kind, ReadOnlyMemory<byte> request)
+    {
+        try
+        {
+            using var reads = DiskReads.Forbid(kind != CommandKind.Process);
+            return kind switch
+            {
+                CommandKind.Put => Put(request),
+                CommandKind.DeleteRange => DeleteRange(request),
+                CommandKind.Txn => Txn(request),
+                CommandKind.Process => Process(index, request),
+                _ => current.Complete(JournalCommands.Apply(Index, kind, request, state.Revision + 1, state.Level)),
+            };
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return failure.Problem == ValueProblem.NotCached ? WriteOnFork(kind, request) : Block(failure, index, kind, request);
+        }
+    }
+
+    public CommandResult? PutAll(long index, PutBatch batch)
+    {
+        KeyVersion?[] replaced;
+        try
+        {
+            using var reads = DiskReads.Forbid(true);
+            replaced = PutRun.FindReplaced(Index, batch);
+        }
+        catch (ValueUnavailableException)
+        {
+            return SearchOnFork(index, batch);
+        }
+
+        return PutAll(index, batch, replaced);
+    }
+
+    /// <summary>Deletes a few keys in one revision.</summary>
+    public CommandResult Delete(List<KeyVersion> keys, EncodedAnswer answer)
+    {
+        foreach (var key in keys) Index.Delete(key, state.Revision + 1);
+        return current.Complete(new(null, answer, HasChanged: keys.Count > 0));
+    }
+
+    private CommandResult Put(ReadOnlyMemory<byte> request) => PutFields.Read(request, out var fields) is { } refusal
+        ? state.Refuse(refusal)
+        : current.Complete(current.Prepared.Apply(Index, fields, isFinal: true));
+
+    private CommandResult PutAll(long index, PutBatch batch, KeyVersion?[] replaced)
+    {
+        var run = new PutRun(Index, state.Auth, state.Alarms, state.Writes, state.Revision);
+        var result = run.Execute(index, batch, replaced);
+        state.SetRevision(run.Revision);
+        return result;
+    }
+
+    private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
+    {
+        if (DeleteRangeFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        var count = Index.Count(fields.Interval);
+        if (count == 0) return state.Answer();
+        var keys = TryListFew(KeyValueEdits.FindKeys(Index, fields.Interval), count);
+        if (keys is null) return WriteOnFork(CommandKind.DeleteRange, request);
+        var prepared = current.Prepared;
+        return KeyValueAnswer.DeleteRange(Index, fields, count, prepared.AnswerLimitBytes, prepared.Memory) is { } answer
+            ? Delete(keys, answer)
+            : state.Refuse(Refusal.AnswerTooLarge);
+    }
+
+    private CommandResult? Txn(ReadOnlyMemory<byte> request)
+    {
+        if (TxnFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (CheckShare(Index, request) is { } misrouted) return state.Refuse(misrouted);
+        return RequestCost.IsExpensiveWrite(fields, Index)
+            ? WriteOnFork(CommandKind.Txn, request)
+            : current.Complete(current.Prepared.Apply(Index, fields));
+    }
+
+    private CommandResult Process(long index, ReadOnlyMemory<byte> request)
+    {
+        if (ProcessFields.Read(request, out var fields) is { } malformed) return state.Refuse(malformed);
+        var run = new ProcessorRun(Index, state.Revision, processors);
+        var refusal = run.Execute(fields, index);
+        if (run.HasChanged) state.AdvanceRevision();
+        return refusal is null ? state.Answer(run.Result) : state.Refuse(refusal);
+    }
+
+    private Refusal? CheckShare(IKeyReader keys, ReadOnlyMemory<byte> txn) =>
+        state.Level >= FeatureLevel.JournalClusters ? ShareGuard.CheckTxn(keys, txn) : null;
+
+    // The lambdas below have methods of their own. Otherwise each write would allocate their variables.
+    private CommandResult? SearchOnFork(long index, PutBatch batch) =>
+        current.RunOnFork((_, fork) => PutRun.FindReplaced(fork, batch), replaced => PutAll(index, batch, replaced));
+
+    private CommandResult? WriteOnFork(CommandKind kind, ReadOnlyMemory<byte> request) => current.WriteOnFork((prepared, fork) =>
+    {
+        if (Command.IsForJournal(kind)) return JournalCommands.Apply(fork, kind, request, prepared.Revision + 1, state.Level);
+        return kind == CommandKind.Txn && CheckShare(fork, request) is { } misrouted ? new(misrouted) : prepared.Apply(fork, kind, request);
+    });
+
+    private CommandResult? Block(ValueUnavailableException failure, long index, CommandKind kind, ReadOnlyMemory<byte> request) =>
+        current.Block(failure, () => Write(index, kind, request));
+}

@@ -1,0 +1,160 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>Applies the commands that grant and remove leases, and collects their changes for the leader's clock.</summary>
+internal sealed class LeaseCommands(StoreState state, CurrentCommand current, KeyWrites keys)
+{
+    /// <summary>
+    /// The maximum number of keys that one expiry command deletes. Leases that would exceed the limit are postponed, so that other
+    /// requests are not delayed. The first lease is always removed, however many keys it has.
+    /// </summary>
+    private const int KeysPerExpiry = 2000;
+
+    private readonly List<LeaseChange> _changes = [];
+    private bool _areReplaced;
+
+    /// <summary>The number of changes that belong to commands before the current one.</summary>
+    private int _earlierChanges;
+
+    private LeaseTable Leases => state.Index.Leases;
+
+    public void OnCommandBegins() => _earlierChanges = _changes.Count;
+
+    public void OnStateReplaced() => _areReplaced = true;
+
+    /// <summary>Returns the changes that readers can see, once. Null if there are none.</summary>
+    public LeaseChanges? TakeChanges()
+    {
+        var count = current.IsUnfinished ? _earlierChanges : _changes.Count;
+        if (count == 0 && !_areReplaced) return null;
+        var visible = current.IsUnfinished ? state.View.Index.Leases : Leases;
+        LeaseChanges changes = _areReplaced
+            ? new(true, [.. visible.All.Select(lease => LeaseChange.Of(LeaseChangeKind.Granted, lease))])
+            : new(false, [.. _changes.Take(count)]);
+        _changes.RemoveRange(0, count);
+        _earlierChanges = 0;
+        _areReplaced = false;
+        return changes;
+    }
+
+    public CommandResult Grant(ReadOnlyMemory<byte> request)
+    {
+        if (LeaseFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        var id = fields.GrantedId;
+        var ttl = Math.Max(fields.GrantedTtlSeconds, LeaseTable.MinTtlSeconds);
+
+        // The same order of checks as in etcd.
+        if (id == 0) return state.Refuse(Refusal.NoSuchLease);
+        if (ttl > LeaseTable.MaxTtlSeconds) return state.Refuse(Refusal.LeaseTooLong);
+        if (Leases.Find(id) is not null) return state.Refuse(Refusal.LeaseExists);
+        SetLeases(Leases.With(id, ttl));
+        _changes.Add(new(LeaseChangeKind.Granted, id, ttl));
+        return state.Answer(LeaseAnswers.Encode(id, ttl));
+    }
+
+    public CommandResult? Revoke(ReadOnlyMemory<byte> request)
+    {
+        if (LeaseFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (Leases.Find(fields.Id) is not { } lease) return state.Refuse(Refusal.NoSuchLease);
+        _changes.Add(new(LeaseChangeKind.Removed, lease.Id, lease.TtlSeconds));
+        return Delete([lease]);
+    }
+
+    /// <summary>Removes expired leases. Leases that no longer exist are ignored.</summary>
+    public CommandResult? Expire(ReadOnlyMemory<byte> request)
+    {
+        if (!LeaseRequests.TryReadExpired(request, out var ids)) return state.Refuse(Refusal.MalformedMessage);
+        var remaining = Leases;
+        List<Lease> expired = [];
+        var keyCount = 0;
+        foreach (var id in ids)
+        {
+            if (remaining.Find(id) is not { } lease) continue;
+            if (keyCount > 0 && keyCount + lease.KeyCount > KeysPerExpiry)
+            {
+                _changes.Add(new(LeaseChangeKind.Postponed, id, lease.TtlSeconds));
+                continue;
+            }
+
+            remaining = remaining.Without(id);
+            expired.Add(lease);
+            keyCount += lease.KeyCount;
+            _changes.Add(new(LeaseChangeKind.Removed, id, lease.TtlSeconds));
+        }
+
+        return Delete(expired);
+    }
+
+    public CommandResult RecordTimes(ReadOnlyMemory<byte> request)
+    {
+        if (!LeaseRequests.TryReadTimes(request, out var times)) return state.Refuse(Refusal.MalformedMessage);
+        foreach (var (id, remainingMilliseconds) in times)
+            if (Leases.Find(id) is { } lease)
+                RecordTime(lease, Math.Min(remainingMilliseconds, lease.TtlMilliseconds));
+        return state.Answer();
+    }
+
+    /// <summary>Gives each lease its whole time again.</summary>
+    public void ForgetTimes()
+    {
+        foreach (var lease in Leases.All.Where(lease => lease.RemainingMilliseconds > 0)) RecordTime(lease, 0);
+    }
+
+    private static IEnumerable<KeyVersion> ListKeys(KeyIndex index, List<Lease> leases)
+    {
+        var root = index.Freeze();
+        return leases.SelectMany(lease => root.GetLeaseKeys(lease));
+    }
+
+    private static LeaseTable Remove(LeaseTable table, List<Lease> leases) =>
+        leases.Aggregate(table, (rest, lease) => rest.Without(lease.Id));
+
+    /// <summary>Removes leases, and deletes their keys in a single revision.</summary>
+    private CommandResult? Delete(List<Lease> leases)
+    {
+        var count = leases.Sum(lease => lease.KeyCount);
+        var few = count == 0 ? [] : DiskReads.TryWithout(ListKeys(state.Index, leases), all => KeyWrites.TryListFew(all, count)!);
+        if (few is not null)
+        {
+            SetLeases(Remove(Leases, leases));
+            return keys.Delete(few, answer: default);
+        }
+
+        return current.WriteOnFork((prepared, fork) =>
+        {
+            foreach (var lease in leases.Where(lease => !fork.TryRemove(lease, prepared.Revision + 1)))
+                foreach (var key in ListKeys(fork, [lease]))
+                    fork.Delete(key, prepared.Revision + 1);
+            fork.Leases = Remove(fork.Leases, leases);
+            return new(null, HasChanged: true);
+        });
+    }
+
+    private void RecordTime(Lease lease, long remainingMilliseconds)
+    {
+        var recorded = lease with { RemainingMilliseconds = remainingMilliseconds };
+        SetLeases(Leases.Replace(recorded));
+        _changes.Add(LeaseChange.Of(LeaseChangeKind.TimeRecorded, recorded));
+    }
+
+    private void SetLeases(LeaseTable leases)
+    {
+        state.Index.Leases = leases;
+        state.MarkChanged();
+    }
+}

@@ -1,0 +1,42 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>The limits of a store.</summary>
+/// <param name="answerBytes">The largest response. It must be the same on all nodes, so only tests change it.</param>
+/// <param name="memory">The budget for responses.</param>
+internal sealed class StoreLimits(long answerBytes, MemoryBudget memory)
+{
+    public long AnswerBytes => answerBytes;
+
+    public MemoryBudget Memory => memory;
+
+    /// <summary>The memory limit of the state. Once the state exceeds 75% of a limit, old versions are compacted to make room.</summary>
+    public long QuotaBytes { get; set; } = long.MaxValue;
+
+    /// <summary>Whether an operator has set the quota. Keys in index files then count, so that it depends only on the content.</summary>
+    public bool IsQuotaFixed { get; set; } = true;
+
+    /// <summary>The limit for the state together with its values on the disk.</summary>
+    public long DiskQuotaBytes { get; set; } = long.MaxValue;
+
+    /// <summary>The quota of members that keep all values in memory. Until they are upgraded, the leader must compact for them.</summary>
+    public long FormerQuotaBytes { get; set; } = long.MaxValue;
+
+    /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>
+    public long? DiskRoomBytes { get; set; }
+}

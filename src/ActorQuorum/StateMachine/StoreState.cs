@@ -1,0 +1,146 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Transactions;
+using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>The replicated state, which the parts of a <see cref="KeyValueStore"/> change, and the view of it that readers get.</summary>
+internal sealed class StoreState
+{
+    private readonly StoreLimits _limits;
+    private volatile int _level = FeatureLevel.Initial;
+    private volatile AuthState _auth = AuthState.Initial;
+    private volatile AlarmSet _alarms = AlarmSet.None;
+    private volatile PastWrites _writes = new();
+    private KeyValueView? _view;
+
+    public StoreState(StoreLimits limits)
+    {
+        _limits = limits;
+        Watches = new(Index.History, Compacted) { Memory = limits.Memory };
+    }
+
+    public KeyIndex Index { get; private set; } = new();
+
+    public long Revision { get; private set; } = 1;
+
+    public CompactedRevision Compacted { get; private set; } = new();
+
+    public RevisionGaps Gaps => Watches.Source.History.Gaps;
+
+    public int Level => _level;
+
+    public AuthState Auth => _auth;
+
+    public AlarmSet Alarms => _alarms;
+
+    public PastWrites Writes => _writes;
+
+    /// <inheritdoc cref="FileList.AgreedIndex"/>
+    public long AgreedIndex { get; set; }
+
+    public WatchHub Watches { get; }
+
+    /// <summary>Where large values are written. Null keeps them in memory.</summary>
+    public ValueStore? Values { get; private set; }
+
+    /// <summary>The state at the last call of <see cref="MarkChanged"/>. A command calls that only when it is complete.</summary>
+    public KeyValueView View => _view ??= CreateView();
+
+    public void MarkChanged() => _view = null;
+
+    /// <summary>Creates the view now, so that it does not show the edits of the command that follows.</summary>
+    public void KeepView() => _view = View;
+
+    /// <summary>Closes the revision in progress.</summary>
+    public void AdvanceRevision()
+    {
+        Index.History.Close();
+        SetRevision(Revision + 1);
+    }
+
+    public void SetRevision(long revision)
+    {
+        Revision = revision;
+        MarkChanged();
+    }
+
+    public void SetLevel(int level)
+    {
+        _level = level;
+        MarkChanged();
+    }
+
+    public void SetAuth(AuthState auth)
+    {
+        _auth = auth;
+        MarkChanged();
+    }
+
+    public void SetAlarms(AlarmSet alarms)
+    {
+        _alarms = alarms;
+        MarkChanged();
+    }
+
+    public void SetValues(ValueStore? values)
+    {
+        Values = values;
+        Index.Sizes = new() { MinDiskBytes = values?.Options.InlineBytes + 1 ?? 0 };
+        MarkChanged();
+    }
+
+    /// <summary>Existing views stay valid, because they keep the old index and the old compacted revision.</summary>
+    public void Replace(RestoredState restored)
+    {
+        Index = restored.Index;
+        AgreedIndex = restored.AgreedIndex;
+        _writes = restored.Writes;
+        _auth = restored.Auth;
+        _alarms = restored.Alarms;
+        _level = restored.Level;
+        Compacted = new();
+        Compacted.Raise(restored.Compacted);
+        Compacted.RaiseJournals(Index.Journals.Compacted);
+        SetRevision(restored.Revision);
+        ShowWatches();
+    }
+
+    /// <summary>Call this when the index has a new history or other runs.</summary>
+    public void ShowWatches() => Watches.ReplaceSource(Index.History, Compacted, Index.Older);
+
+    public CommandResult Answer(ReadOnlyMemory<byte> payload = default) => new(0, null, Revision, payload);
+
+    public CommandResult Refuse(Refusal refusal) => refusal.At(Revision);
+
+    private KeyValueView CreateView() => new(Index.Freeze(), Revision, Compacted, _limits.AnswerBytes, _limits.Memory)
+    {
+        Auth = _auth,
+        Alarms = _alarms,
+        Level = _level,
+        Writes = _writes.Summary,
+        QuotaBytes = _limits.QuotaBytes,
+        Gaps = Gaps.Since(Compacted.Value),
+    };
+}
+
+/// <summary>A state that replaces the store's own.</summary>
+internal sealed record RestoredState(KeyIndex Index, long Revision, long Compacted, AuthState Auth, AlarmSet Alarms, int Level)
+{
+    public PastWrites Writes { get; init; } = new();
+
+    /// <inheritdoc cref="FileList.AgreedIndex"/>
+    public long AgreedIndex { get; init; }
+}
