@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
+using ActorQuorum.Platform;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 
@@ -60,19 +61,10 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
 
     public void End(IBufferWriter<byte> destination) => Encoding.ASCII.GetBytes(_scopes.Peek().Ending, destination);
 
-    private static ulong ReadNumber(ReadOnlySpan<byte> fields, ref int offset)
-    {
-        for (var (number, shift) = (0UL, 0); ; shift += 7)
-        {
-            number |= (ulong)(fields[offset] & 0x7F) << shift;
-            if (fields[offset++] < 0x80) return number;
-        }
-    }
-
     private void AddField(ReadOnlySpan<byte> fields, ref int offset)
     {
         var scope = _scopes.Peek();
-        var field = scope.Type.FindFieldByNumber(WireFormat.GetTagFieldNumber((uint)ReadNumber(fields, ref offset)));
+        var field = scope.Type.FindFieldByNumber(WireFormat.GetTagFieldNumber((uint)Varint.Read(fields, ref offset)));
         if (field == scope.Field)
         {
             Add(", ");
@@ -85,7 +77,7 @@ internal sealed class JsonTranscoder(MessageDescriptor type)
             scope.Field = field;
         }
 
-        var number = ReadNumber(fields, ref offset);
+        var number = Varint.Read(fields, ref offset);
         if (field.FieldType == FieldType.Message) _scopes.Push(new(field.MessageType, offset + (int)number));
         if (field.FieldType == FieldType.Bytes) _valueEnd = offset + (int)number;
         Add(field.FieldType switch

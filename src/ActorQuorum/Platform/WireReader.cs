@@ -97,19 +97,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     private ulong ReadLongVarint()
     {
-        ulong value = 0;
-        for (var shift = 0; shift < 70 && _position < _bytes.Length; shift += 7)
-        {
-            var next = _bytes[_position++];
-            value |= (ulong)(next & 0x7F) << (shift & 63);
-            if (next < 0x80)
-            {
-                return value;
-            }
-        }
-
-        IsDamaged = true;
-        return 0;
+        IsDamaged |= !Platform.Varint.TryRead(_bytes, ref _position, out var value);
+        return value;
     }
 
     private void Skip(int depth)

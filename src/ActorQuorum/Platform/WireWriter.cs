@@ -1,6 +1,4 @@
 using System.Buffers.Binary;
-using System.Numerics;
-using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Platform;
 
@@ -11,21 +9,18 @@ internal ref struct WireWriter(Span<byte> buffer)
 
     public int Position { get; private set; }
 
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public static int VarintSize(ulong value) => ((BitOperations.Log2(value | 1) * 9) + 73) >> 6;
-
     /// <summary>The size of a varint field. Assumes a one-byte tag, so the field number must be below 16.</summary>
-    public static int NumberFieldSize(ulong value) => value == 0 ? 0 : 1 + VarintSize(value);
+    public static int NumberFieldSize(ulong value) => value == 0 ? 0 : 1 + Varint.GetSize(value);
 
     /// <summary>The size of a length-delimited field, even if it is empty. The field number must be below 16.</summary>
-    public static long LengthFieldSize(long length) => 1 + VarintSize((ulong)length) + length;
+    public static long LengthFieldSize(long length) => 1 + Varint.GetSize((ulong)length) + length;
 
     public void Number(int field, ulong value)
     {
         if (value != 0)
         {
             _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Varint);
-            Varint(value);
+            Position = Varint.Write(_buffer, Position, value);
         }
     }
 
@@ -61,7 +56,7 @@ internal ref struct WireWriter(Span<byte> buffer)
     public void Length(int field, int length)
     {
         _buffer[Position++] = (byte)WireReader.MakeTag(field, WireType.Length);
-        Varint((ulong)length);
+        Position = Varint.Write(_buffer, Position, (ulong)length);
     }
 
     /// <summary>Writes fields that are already encoded.</summary>
@@ -69,14 +64,5 @@ internal ref struct WireWriter(Span<byte> buffer)
     {
         fields.CopyTo(_buffer[Position..]);
         Position += fields.Length;
-    }
-
-    [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private void Varint(ulong value)
-    {
-        var at = Position;
-        for (; value >= 0x80; value >>= 7) _buffer[at++] = (byte)(value | 0x80);
-        _buffer[at] = (byte)value;
-        Position = at + 1;
     }
 }

@@ -1,18 +1,8 @@
-using ActorQuorum.Commands;
-using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Merges;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.StateMachine.Transactions;
-using ActorQuorum.StateMachine.Watches;
-using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 

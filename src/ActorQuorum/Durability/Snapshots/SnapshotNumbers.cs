@@ -1,8 +1,9 @@
 using System.Buffers.Binary;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Durability.Snapshots;
 
-/// <summary>Reads and writes the numbers in a snapshot as varints: seven bits per byte, least significant first.</summary>
+/// <summary>Reads and writes the numbers in a snapshot as <see cref="Varint"/>s. They are not negative.</summary>
 internal static class SnapshotNumbers
 {
     private const int MaxBytes = 9;
@@ -10,27 +11,17 @@ internal static class SnapshotNumbers
     public static void WriteNumber(this ISnapshotSink sink, long number)
     {
         Span<byte> bytes = stackalloc byte[MaxBytes];
-        var count = 0;
-        for (; number > 0x7f; number >>= 7)
-        {
-            bytes[count++] = (byte)(number | 0x80);
-        }
-
-        bytes[count++] = (byte)number;
-        sink.Write(bytes[..count]);
+        sink.Write(bytes[..Varint.Write(bytes, 0, (ulong)number)]);
     }
 
     public static long ReadNumber(this ISnapshotSource source)
     {
-        var number = 0L;
-        for (var i = 0; i < MaxBytes; i++)
+        Span<byte> bytes = stackalloc byte[MaxBytes];
+        var start = 0;
+        foreach (ref var next in bytes)
         {
-            var next = source.ReadByte();
-            number |= (long)(next & 0x7f) << (7 * i);
-            if (next < 0x80)
-            {
-                return number;
-            }
+            next = source.ReadByte();
+            if (Varint.IsLast(next)) return (long)Varint.Read(bytes, ref start);
         }
 
         throw source.Damaged($"a number has more than {MaxBytes} bytes");

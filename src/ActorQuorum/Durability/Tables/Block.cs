@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.Durability.Tables;
 
@@ -94,20 +95,7 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
     public readonly int Position => _at;
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public long Number()
-    {
-        var at = _at;
-        var next = _bytes[at++];
-        long number = next & 0x7f;
-        for (var shift = 7; next >= 0x80; shift += 7)
-        {
-            next = _bytes[at++];
-            number |= (long)(next & 0x7f) << shift;
-        }
-
-        _at = at;
-        return number;
-    }
+    public long Number() => (long)Varint.Read(_bytes, ref _at);
 
     public long Signed()
     {
@@ -129,16 +117,8 @@ internal ref struct RowReader(ReadOnlySpan<byte> bytes)
 
 internal static class RowWriter
 {
-    private const int MaxNumberBytes = 10;
-
-    public static void Number(this ArrayBufferWriter<byte> row, long number)
-    {
-        var bytes = row.GetSpan(MaxNumberBytes);
-        var count = 0;
-        for (; (ulong)number > 0x7f; number >>>= 7) bytes[count++] = (byte)(number | 0x80);
-        bytes[count] = (byte)number;
-        row.Advance(count + 1);
-    }
+    public static void Number(this ArrayBufferWriter<byte> row, long number) =>
+        row.Advance(Varint.Write(row.GetSpan(Varint.MaxBytes), 0, (ulong)number));
 
     public static void Signed(this ArrayBufferWriter<byte> row, long number) => row.Number((number << 1) ^ (number >> 63));
 

@@ -120,12 +120,10 @@ internal static partial class MessageEncoding
     public static MessageHeader DecodeHeader(ReadOnlyMemory<byte> message, out ReadOnlyMemory<byte> body)
     {
         var bytes = message.Span;
-        var (size, start) = bytes switch
-        {
-            [< 0x80, ..] => (bytes[0], 1),
-            [_, < 0x80, ..] => ((bytes[0] & 0x7F) | (bytes[1] << 7), 2),
-            _ => throw new MalformedMessageException("the header has no length"),
-        };
+        var start = 0;
+        if (!Varint.TryRead(bytes[..Math.Min(bytes.Length, sizeof(ushort))], ref start, out var length))
+            throw new MalformedMessageException("the header has no length");
+        var size = (int)length;
         if (size > HeaderLimitBytes || size > bytes.Length - start)
         {
             throw new MalformedMessageException(

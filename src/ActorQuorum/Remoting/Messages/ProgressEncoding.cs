@@ -21,7 +21,7 @@ internal static class ProgressEncoding
         SizeOf(heartbeat.Group) + SizeOf(heartbeat.Term) + SizeOf(heartbeat.CommitIndex) + SizeOf(heartbeat.Round)
         + SizeOf(heartbeat.Session) + FixedSizeOf(heartbeat.Founding) + SizeOf(heartbeat.CommitTerm)
         + FixedSizeOf(heartbeat.KnownIncarnation)
-        + (heartbeat.Priority == Candidacy.DefaultPriority ? 0 : 1 + VarintSize((uint)heartbeat.Priority));
+        + (heartbeat.Priority == Candidacy.DefaultPriority ? 0 : 1 + Varint.GetSize((uint)heartbeat.Priority));
 
     public static void Write(ref WireWriter writer, AppendEntriesReply reply)
     {

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Appends;
 
@@ -30,15 +31,10 @@ internal ref struct PackedReader
 
     public long Number()
     {
-        var number = 0L;
-        for (var shift = 0; shift < 64; shift += 7)
-        {
-            var next = Take(1)[0];
-            number |= (long)(next & 0x7f) << shift;
-            if (next < 0x80) return number;
-        }
-
-        throw Damaged();
+        var length = 0;
+        if (!Varint.TryRead(_rest, ref length, out var number)) throw Damaged();
+        _rest = _rest[length..];
+        return (long)number;
     }
 
     /// <summary>Reads the length of a list whose items take at least one byte each.</summary>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Commands;
+using ActorQuorum.Platform;
 using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
@@ -12,7 +13,7 @@ internal sealed class PackedWriter
     public const byte Format = 1;
 
     /// <summary>The size of the longest variable-length number.</summary>
-    public const int MaxNumberBytes = 10;
+    public const int MaxNumberBytes = Varint.MaxBytes;
 
     private readonly ArrayBufferWriter<byte> _buffer;
 
@@ -27,20 +28,9 @@ internal sealed class PackedWriter
 
     public ReadOnlySpan<byte> Written => _buffer.WrittenSpan;
 
-    /// <summary>Writes seven bits per byte, lowest first.</summary>
     public PackedWriter Number(long number)
     {
-        var span = _buffer.GetSpan(MaxNumberBytes);
-        var length = 0;
-        var rest = (ulong)number;
-        while (rest >= 0x80)
-        {
-            span[length++] = (byte)(rest | 0x80);
-            rest >>= 7;
-        }
-
-        span[length++] = (byte)rest;
-        _buffer.Advance(length);
+        _buffer.Advance(Varint.Write(_buffer.GetSpan(Varint.MaxBytes), 0, (ulong)number));
         return this;
     }
 

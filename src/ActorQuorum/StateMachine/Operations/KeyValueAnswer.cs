@@ -98,15 +98,17 @@ internal static class KeyValueAnswer
         ReadMeter.Expect(2L * selected);
 
         // Decoding a page from the index files twice would cost more than keeping it.
-        var page = selected <= MaxPageKeys ? new List<KeyVersion>(selected) : null;
+        List<KeyVersion>? page = null;
         var keyBytes = 0L;
         using var sizing = root.Scan(fields.Interval, revision);
         for (; remaining > 0 && sizing.MoveNext(); remaining--)
         {
+            var isFirst = remaining == selected;
+            if (isFirst && selected <= MaxPageKeys && root.MeasureLoaded(sizing.Current.Newest) > 0) page = new(selected);
             if ((keyBytes += sizing.Current.Key.Length) > MaxPageKeyBytes) page = null;
             page?.Add(sizing.Current.Newest);
             size += GetSize(sizing.Current, fields.KeysOnly);
-            if (remaining == selected) ReadMeter.GuessBytes(size * selected);
+            if (isFirst) ReadMeter.GuessBytes(size * selected);
             if (size > sizeLimitBytes)
             {
                 return null;
