@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Dispatch;
 using Akka.Dispatch.MessageQueues;
-using Akka.Event;
 using Akka.Routing;
 
 namespace ActorQuorum.AkkaHosting.Gates;
@@ -11,7 +10,7 @@ namespace ActorQuorum.AkkaHosting.Gates;
 /// <summary>Puts a <see cref="MessageGate"/> in front of every actor that starts at or below a registered path.</summary>
 /// <remarks>
 /// Akka has no public way to intercept the messages of actors whose props and mailboxes belong to the program. So this class uses three
-/// private fields of Akka 1.5. If they are missing, it logs a warning, and the actors run without gates.
+/// private fields of Akka 1.5. If they are missing, nothing that needs a gate starts.
 /// </remarks>
 internal sealed class ActorGates : ActorProducerPluginBase, IExtension
 {
@@ -66,8 +65,8 @@ internal sealed class ActorGates : ActorProducerPluginBase, IExtension
             }
             catch (MissingFieldException error)
             {
-                system.Log.Warning(
-                    error, "With this version of Akka.NET, a singleton can handle old messages after a pause. Upgrade ActorQuorum");
+                throw new NotSupportedException(
+                    "With this version of Akka.NET, a singleton could handle old messages after a pause. Upgrade ActorQuorum.", error);
             }
 
             return gates;
