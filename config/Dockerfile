@@ -14,6 +14,7 @@ RUN dotnet publish src/ActorQuorum.Cli -c Release -a "$TARGETARCH" -p:Standalone
 
 FROM mcr.microsoft.com/dotnet/runtime-deps:10.0
 COPY --from=build /out/aq /usr/local/bin/aq
+COPY --from=build /out/THIRD-PARTY-NOTICES.txt /usr/share/doc/aq/
 
 # 1654 is the base image's user "app". A new Docker volume gets the owner and mode of the directory that it covers.
 RUN install -d -o 1654 -g 1654 -m 700 /var/lib/actorquorum /etc/actorquorum/certs
