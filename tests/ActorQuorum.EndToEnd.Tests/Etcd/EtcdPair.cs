@@ -13,10 +13,19 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
     private const int MaxRecentCalls = 12;
 
     private readonly RealEtcd _etcd = new();
-    private readonly RealCluster _ours = new(1);
+    private readonly RealCluster _ours;
     private readonly Queue<string> _recentCalls = new();
     private WireCaller? _etcdCaller;
     private WireCaller? _ourCaller;
+
+    public EtcdPair() : this("")
+    {
+    }
+
+    /// <param name="settings">The node's settings, in HOCON.</param>
+    internal EtcdPair(string settings) => _ours = new(1, settings);
+
+    internal RealNode Node => _ours.Nodes[0];
 
     public long Revision { get; private set; } = 1;
 
@@ -40,6 +49,16 @@ public sealed class EtcdPair : IAsyncLifetime, IAsyncDisposable
         _ourCaller?.Dispose();
         await _etcd.DisposeAsync();
         await _ours.DisposeAsync();
+    }
+
+    /// <summary>Kills the node, and starts it again. etcd keeps running.</summary>
+    internal async Task RestartAsync()
+    {
+        _ourCaller!.Dispose();
+        await Node.KillAsync();
+        await _ours.StartAsync();
+        await Node.ReadAsync("any");
+        _ourCaller = new WireCaller(Node.ClientAddress);
     }
 
     /// <summary>Sends a call to both servers, asserts that the responses match, and returns etcd's response.</summary>

@@ -15,10 +15,14 @@ internal sealed class RandomCalls(int seed, int keys)
     private long _revision = 1;
     private long _compacted;
 
+    /// <summary>Whether keys get leases, and values are large enough for value files.</summary>
+    public bool HasLeasesAndLargeValues { get; init; }
+
     /// <summary>Returns the next call, given the current revision of both stores.</summary>
     public KeyValueCall Next(long revision)
     {
         _revision = revision;
+        if (HasLeasesAndLargeValues && Chance(4)) return CallLease();
         return _random.Next(100) switch
         {
             < 35 => Put(mayIgnore: true),
@@ -29,6 +33,24 @@ internal sealed class RandomCalls(int seed, int keys)
         };
     }
 
+    /// <summary>Returns a transaction that puts up to 100 neighbouring keys.</summary>
+    public KeyValueCall Fill()
+    {
+        var first = _random.Next(keys);
+        var puts = Enumerable.Range(first, Math.Min(100, keys - first)).Select(key => new PutRequest { Key = ToKey(key), Value = Value() });
+        return KeyValueCall.Do([.. puts]);
+    }
+
+    private KeyValueCall CallLease() => _random.Next(10) switch
+    {
+        < 5 => new LeaseGrantRequest { ID = LeaseId(), TTL = 3600 },
+        < 7 => new LeaseRevokeRequest { ID = LeaseId() },
+        < 9 => new LeaseTimeToLiveRequest { ID = LeaseId(), Keys = true },
+        _ => (KeyValueCall)new LeaseLeasesRequest(),
+    };
+
+    private long LeaseId() => _random.Next(1, 4);
+
     private PutRequest Put(bool mayIgnore)
     {
         var put = new PutRequest
@@ -37,7 +59,7 @@ internal sealed class RandomCalls(int seed, int keys)
             PrevKv = Chance(30),
             IgnoreValue = mayIgnore && Chance(12),
             IgnoreLease = mayIgnore && Chance(8),
-            Lease = Chance(2) ? 77 : 0,
+            Lease = Chance(2) ? 77 : HasLeasesAndLargeValues && Chance(20) ? LeaseId() : 0,
         };
         put.Value = put.IgnoreValue && !Chance(10) ? ByteString.Empty : Value();
         return put;
@@ -131,7 +153,7 @@ internal sealed class RandomCalls(int seed, int keys)
 
     private ByteString Key() => Chance(1) ? ByteString.Empty : ToKey(_random.Next(keys));
 
-    private static ByteString ToKey(int number) => KeyValueCall.Bytes($"k{Math.Max(0, number):000}");
+    public static ByteString ToKey(int number) => KeyValueCall.Bytes($"k{Math.Max(0, number):000}");
 
     private ByteString RangeEnd() => _random.Next(10) switch
     {
@@ -142,7 +164,8 @@ internal sealed class RandomCalls(int seed, int keys)
 
     private ByteString RangeEndAbove(int first) => Chance(90) ? ByteString.Empty : ToKey(_random.Next(first, keys + 1));
 
-    private ByteString Value() => KeyValueCall.Bytes(new string((char)('a' + _random.Next(3)), _random.Next(4)));
+    private ByteString Value() =>
+        KeyValueCall.Bytes(new string((char)('a' + _random.Next(3)), _random.Next(HasLeasesAndLargeValues && Chance(30) ? 400 : 4)));
 
     private long Bound() => Chance(6) ? Revision() : 0;
 

@@ -28,12 +28,11 @@ internal sealed class WatchPair : IDisposable
     public Task CancelAsync(long id) => SendAsync(new() { CancelRequest = new() { WatchId = id } });
 
     /// <summary>Reads the given number of events or control responses from both streams, and asserts that they match.</summary>
-    public async Task<string[]> CompareAsync(int count)
-    {
-        var (etcd, ours) = (await ReadAsync(_calls[0], count), await ReadAsync(_calls[1], count));
-        ours.ShouldBe(etcd);
-        return etcd;
-    }
+    public Task<string[]> CompareAsync(int count) => CompareAsync(received => received.Count >= count);
+
+    /// <summary>Compares the answers up to a revision, which must have exactly one event on this stream.</summary>
+    public Task<string[]> CompareUpToAsync(long revision) =>
+        CompareAsync(received => received is [.., var last] && last.Revision >= revision);
 
     public void Dispose()
     {
@@ -41,15 +40,23 @@ internal sealed class WatchPair : IDisposable
         foreach (var channel in _channels) channel.Dispose();
     }
 
+    private async Task<string[]> CompareAsync(Predicate<List<Line>> isComplete)
+    {
+        var (etcd, ours) = (await ReadAsync(_calls[0], isComplete), await ReadAsync(_calls[1], isComplete));
+        ours.ShouldBe(etcd);
+        return etcd;
+    }
+
     /// <summary>
     /// Flattens and sorts the events, because the number of revisions per response depends on timing. Also, within a revision, etcd
     /// orders changes by operation while ActorQuorum orders them by key.
     /// </summary>
-    private static async Task<string[]> ReadAsync(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, int count)
+    private static async Task<string[]> ReadAsync(
+        AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, Predicate<List<Line>> isComplete)
     {
         using var timeout = new CancellationTokenSource(s_timeout);
-        var received = new List<(long Watch, long Revision, string Text)>();
-        while (received.Count < count)
+        var received = new List<Line>();
+        while (!isComplete(received))
         {
             if (!await call.ResponseStream.MoveNext(timeout.Token))
                 throw new InvalidOperationException($"the stream ended after: {string.Join('\n', received)}");
@@ -57,14 +64,16 @@ internal sealed class WatchPair : IDisposable
             answer.Header.Revision.ShouldBeGreaterThanOrEqualTo(
                 answer.Events.Select(change => change.Kv.ModRevision).DefaultIfEmpty().Max());
             foreach (var change in answer.Events)
-                received.Add((answer.WatchId, change.Kv.ModRevision, $"{answer.WatchId}: {change}"));
+                received.Add(new(answer.WatchId, change.Kv.ModRevision, $"{answer.WatchId}: {change}"));
             if (answer.Events.Count > 0) continue;
             answer.Header = new() { Revision = answer.Header.Revision };
-            received.Add((answer.WatchId, answer.Created ? 0 : long.MaxValue, answer.ToString()));
+            received.Add(new(answer.WatchId, answer.Created ? 0 : long.MaxValue, answer.ToString()));
         }
 
         // The order between watches depends on timing, too.
         var sorted = received.OrderBy(line => line.Watch).ThenBy(line => line.Revision).ThenBy(line => line.Text, StringComparer.Ordinal);
         return [.. sorted.Select(line => line.Text)];
     }
+
+    private sealed record Line(long Watch, long Revision, string Text);
 }

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace ActorQuorum.Tests.Common;
 
-/// <summary>The seeds of the tests that move data. <c>build.ps1 prove moves</c> sets the variable, as in <c>1..100</c>.</summary>
+/// <summary>The seeds of the tests that move or compare data. <c>build.ps1 prove</c> sets the variable, as in <c>1..100</c>.</summary>
 internal static class MoveSeeds
 {
     public static TheoryData<int> All
