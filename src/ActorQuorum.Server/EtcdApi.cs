@@ -56,7 +56,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _services = new(node, _node, host, messageLimitBytes, Calls);
         RequestServices = _services.Provider;
         _routes = _services.BuildRoutes();
-        _grpc = new(_node, new(messageLimitBytes, Budget, time), Budget, Instruments);
+        _grpc = new(_node, new(messageLimitBytes, Budget, time), Budget, Instruments, time);
         _direct = new(_node, _grpc, Calls, admin, Budget, Instruments);
         _gateway = new(_services.Methods, _node, messageLimitBytes, Budget, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.Api.Tests;
 
@@ -102,17 +103,15 @@ public sealed class PublicApiTests
             "-C", Repository.Root, "log", "--full-history", "--diff-merges=separate", "--patch", "--unified=0", "--format=",
             "--no-renames", "--no-prefix", "--no-color", "--", $"src/*/{ListName}",
         ];
-        using var git = Process.Start(new ProcessStartInfo("git", arguments) { RedirectStandardOutput = true })!;
+        var git = await CliWrap.Cli.Wrap("git").WithArguments(arguments).ExecuteBufferedAsync();
         var added = new List<(string File, string Line)>();
         var file = "";
-        while (await git.StandardOutput.ReadLineAsync() is { } line)
+        foreach (var line in git.StandardOutput.ReplaceLineEndings("\n").Split('\n'))
         {
             if (line.StartsWith(FileMark, StringComparison.Ordinal)) file = line[FileMark.Length..];
             else if (line.StartsWith('+')) added.Add((file, line[1..]));
         }
 
-        await git.WaitForExitAsync();
-        git.ExitCode.ShouldBe(0);
         return added.ToLookup(entry => entry.File, entry => entry.Line);
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Xml.Linq;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.Api.Tests;
 
@@ -62,13 +63,6 @@ public sealed class ReleasedDependencyTests
         return projects;
     }
 
-    private static async Task<string> RunGitAsync(params string[] arguments)
-    {
-        var start = new ProcessStartInfo("git", ["-C", Repository.Root, .. arguments]) { RedirectStandardOutput = true };
-        using var git = Process.Start(start)!;
-        var output = await git.StandardOutput.ReadToEndAsync();
-        await git.WaitForExitAsync();
-        git.ExitCode.ShouldBe(0, $"git {string.Join(' ', arguments)} failed.");
-        return output;
-    }
+    private static async Task<string> RunGitAsync(params string[] arguments) =>
+        (await CliWrap.Cli.Wrap("git").WithArguments(["-C", Repository.Root, .. arguments]).ExecuteBufferedAsync()).StandardOutput;
 }

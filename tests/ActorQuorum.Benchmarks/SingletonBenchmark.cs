@@ -25,9 +25,8 @@ internal static class SingletonBenchmark
         var answers = Channel.CreateUnbounded<(int Asker, int Place)>();
         var ports = string.Join(',', FreePorts.Find(6));
         ChildProcess[] processes = [.. Enumerable.Range(0, 3).Select(i => new ChildProcess(
-            Environment.ProcessPath!,
-            ["singleton-node", kind, i.ToString(CultureInfo.InvariantCulture), ports],
-            line => answers.Writer.TryWrite((i, int.Parse(line, CultureInfo.InvariantCulture)))))];
+            [Environment.ProcessPath!, "singleton-node", kind, i.ToString(CultureInfo.InvariantCulture), ports],
+            new() { OnOutput = line => answers.Writer.TryWrite((i, int.Parse(line, CultureInfo.InvariantCulture))) }))];
         try
         {
             using var timeout = new CancellationTokenSource(s_timeout);
@@ -40,7 +39,7 @@ internal static class SingletonBenchmark
 
             await Task.Delay(s_settle, timeout.Token);
             var start = Stopwatch.GetTimestamp();
-            processes[hosts[0]!.Value].Kill();
+            processes[hosts[0]!.Value].Dispose();
             while ((await answers.Reader.ReadAsync(timeout.Token)).Place == hosts[0])
             {
             }

@@ -13,7 +13,9 @@ public sealed class CommandLineTests
     private static readonly HashSet<string> s_variables =
     [
         .. VariableItems.List(Directory.EnumerateFiles(AppContext.BaseDirectory, "ActorQuorum*.dll")
-            .Where(library => !library.EndsWith(".Tests.dll", StringComparison.Ordinal)).Append(ChildProcess.Command)),
+            .Where(library => !library.EndsWith(".Tests.dll", StringComparison.Ordinal)
+                && library != typeof(ChildProcess).Assembly.Location)
+            .Append(ChildProcess.Aq)),
     ];
 
     [Fact]

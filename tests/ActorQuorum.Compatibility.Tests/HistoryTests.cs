@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.Compatibility.Tests;
 
@@ -17,7 +17,7 @@ public sealed class HistoryTests
             "-C", Repository.Root, "log", "--full-history", "--root", "--diff-merges=separate", "--no-renames", "--no-color", "--text",
             "--no-ext-diff", "--format=", "--patch", "--unified=0", "HEAD", "--", ReleasedItems.FilePattern,
         ];
-        var patches = (await ChildProcess.RunAsync(new ProcessStartInfo("git", log))).ShouldSucceed();
+        var patches = (await CliWrap.Cli.Wrap("git").WithArguments(log).ExecuteBufferedAsync()).StandardOutput;
 
         var committed = patches.Split('\n').Where(line => line is ['+', not '+', ..]).Select(line => line[1..]).Where(ReleasedItems.IsItem);
         ReleasedItems.AssertEmpty(

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using ActorQuorum.Compatibility.Tests.Items;
 using ActorQuorum.Configuration;
 using ActorQuorum.Server;
@@ -37,8 +36,7 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
 
         // n3 waits longer for a leader, so that the instruments of a leader report in this process.
         await File.WriteAllTextAsync(GetPath("n3.conf"), "include \"cluster.conf\"\nactorquorum.election.timeout = 5m");
-        string[] run = [ChildProcess.OldCommand, "run", "-c", GetPath("n3.conf"), "-n", "n3", "-r", "akka"];
-        _oldCommand = new(new ProcessStartInfo("dotnet", run));
+        _oldCommand = new([Programs.OldCommand, "run", "-c", GetPath("n3.conf"), "-n", "n3", "-r", "akka"]);
         await StartAsync("n1");
         await StartAsync("n2");
         _started.Push(await VotingNode.StartAsync(new VotingNodeOptions
@@ -70,7 +68,7 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
 
     private async Task<bool> CanWriteAsync(string address)
     {
-        if (_oldCommand!.HasExited) Assert.Fail($"n3 has exited: {(await _oldCommand.WaitAsync()).Errors}");
+        if (_oldCommand!.HasExited) Assert.Fail($"n3 has exited: {_oldCommand}");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var put = new StringContent("""{"key":"YQ==","value":"Yg=="}""");
         try

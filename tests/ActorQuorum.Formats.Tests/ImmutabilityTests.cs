@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using ActorQuorum.Formats.Tests.Harness;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.Formats.Tests;
 
@@ -61,14 +61,10 @@ public sealed class ImmutabilityTests
 
     private static string[] Git(string root, params IEnumerable<string> arguments)
     {
-        var start = new ProcessStartInfo("git", ["-C", root, .. arguments]) { RedirectStandardOutput = true };
-
         // Git sets these variables for its hooks. They would redirect the command to another repository.
-        foreach (var variable in (string[])["GIT_DIR", "GIT_WORK_TREE", "GIT_INDEX_FILE"]) start.Environment.Remove(variable);
-        using var git = Process.Start(start)!;
-        var output = git.StandardOutput.ReadToEnd();
-        git.WaitForExit();
-        git.ExitCode.ShouldBe(0, $"git {string.Join(' ', arguments)}");
+        var git = CliWrap.Cli.Wrap("git").WithArguments(["-C", root, .. arguments])
+            .WithEnvironmentVariables(variables => variables.Set("GIT_DIR", null).Set("GIT_WORK_TREE", null).Set("GIT_INDEX_FILE", null));
+        var output = git.ExecuteBufferedAsync().Task.Result.StandardOutput;
         return output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
     }
 }

@@ -15,7 +15,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
     [
         new("batch reported as durable without a flush",
             new Edit(Actor, "Log.Write(_writing), Flush,", "Log.Write(_writing), static () => { },")),
-        new("flush does not reach the disk", new Edit(Log, "_file.Flush(); _syncedBytes", "_syncedBytes")),
+        new("flush does not reach the disk", new Edit(Log, "private void Sync() { _file.Flush();", "private void Sync() {")),
         new("torn tail accepted",
             new Edit(Record,
                 "if (Crc32C.Append(crc, body) != BinaryPrimitives.ReadUInt32LittleEndian(rest[4..]))",

@@ -1,81 +1,66 @@
+using System.Collections.Concurrent;
+using Microsoft.Extensions.Time.Testing;
+
 namespace ActorQuorum.Tests.Common;
 
-/// <summary>A clock that moves, and fires its timers, only when the test advances it.</summary>
-internal sealed class ManualTime : TimeProvider
+/// <summary>A fake clock that also shows which timers wait, and can let time pass without firing them.</summary>
+internal sealed class ManualTime() : FakeTimeProvider(DateTimeOffset.UnixEpoch)
 {
-    private readonly Lock _gate = new();
-    private readonly List<ManualTimer> _timers = [];
-    private long _now;
+    private readonly ConcurrentDictionary<ListedTimer, DateTimeOffset> _dueAt = [];
+    private long _pausedTicks;
 
-    public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+    /// <summary>The time left on each timer.</summary>
+    public IReadOnlyList<TimeSpan> Waiting => [.. _dueAt.Select(timer => timer.Value - GetUtcNow()).Order()];
 
-    public IReadOnlyList<TimeSpan> Waiting
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return [.. _timers.Where(t => t.Due is not null).Select(t => new TimeSpan(t.Due!.Value - _now))];
-            }
-        }
-    }
+    private TimeSpan Paused => new(Interlocked.Read(ref _pausedTicks));
 
-    public override long GetTimestamp() => Interlocked.Read(ref _now);
+    public override DateTimeOffset GetUtcNow() => base.GetUtcNow() + Paused;
 
-    public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddTicks(GetTimestamp());
+    public override long GetTimestamp() => (GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks;
 
-    public void Advance(TimeSpan by)
-    {
-        ManualTimer[] due;
-        lock (_gate)
-        {
-            _now += by.Ticks;
-            due = [.. _timers.Where(t => t.Due <= _now)];
-            Array.ForEach(due, t => t.Due = _now + t.Period);
-        }
+    /// <summary>Advances the clock as if the process had been paused. Timers that become due fire with the next advance.</summary>
+    public void Pause(TimeSpan time) => Interlocked.Add(ref _pausedTicks, time.Ticks);
 
-        Array.ForEach(due, t => t.Fire());
-    }
-
-    /// <summary>Advances the clock without firing timers, as if the process had been paused.</summary>
-    public void Pause(TimeSpan time) => Interlocked.Add(ref _now, time.Ticks);
+    public new void Advance(TimeSpan by) => base.Advance(by + new TimeSpan(Interlocked.Exchange(ref _pausedTicks, 0)));
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
-        var timer = new ManualTimer(this, callback, state);
-        lock (_gate)
-        {
-            _timers.Add(timer);
-        }
-
+        var timer = new ListedTimer(this, () => callback(state));
+        timer.Inner = base.CreateTimer(_ => timer.Fire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         timer.Change(dueTime, period);
         return timer;
     }
 
-    private sealed class ManualTimer(ManualTime owner, TimerCallback callback, object? state) : ITimer
+    private sealed class ListedTimer(ManualTime time, Action callback) : ITimer
     {
-        public long? Due { get; set; }
+        private TimeSpan _period;
 
-        public long? Period { get; private set; }
+        public ITimer Inner { get; set; } = null!;
 
-        public void Fire() => callback(state);
+        public void Fire()
+        {
+            if (_period > TimeSpan.Zero) time._dueAt[this] = time.GetUtcNow() + _period;
+            else time._dueAt.TryRemove(this, out _);
+            callback();
+        }
 
         public bool Change(TimeSpan dueTime, TimeSpan period)
         {
-            lock (owner._gate)
-            {
-                Due = dueTime == Timeout.InfiniteTimeSpan ? null : owner._now + dueTime.Ticks;
-                Period = period > TimeSpan.Zero ? period.Ticks : null;
-                return true;
-            }
+            _period = period;
+            time._dueAt.TryRemove(this, out _);
+            if (dueTime == Timeout.InfiniteTimeSpan) return Inner.Change(dueTime, period);
+
+            // A test may advance the clock as soon as it sees the timer, so that must be running by then.
+            var dueAt = time.GetUtcNow() + dueTime;
+            var isChanged = Inner.Change(dueTime + time.Paused, period);
+            if (isChanged && dueAt > time.GetUtcNow()) time._dueAt[this] = dueAt;
+            return isChanged;
         }
 
         public void Dispose()
         {
-            lock (owner._gate)
-            {
-                owner._timers.Remove(this);
-            }
+            Inner.Dispose();
+            time._dueAt.TryRemove(this, out _);
         }
 
         public ValueTask DisposeAsync()

@@ -13,7 +13,8 @@ using Microsoft.AspNetCore.Http.Features;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>Middleware in front of the gRPC services that enforces limits and records metrics.</summary>
-internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, MemoryBudget budget, ServerInstruments instruments)
+internal sealed class GrpcMiddleware(
+    NodeServices node, RequestLimits limits, MemoryBudget budget, ServerInstruments instruments, TimeProvider time)
 {
     public const string ContentType = "application/grpc";
     private const string StatusHeader = "grpc-status";
@@ -57,6 +58,8 @@ internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, Me
         QuietReset? reset = null;
         var takenBytes = 0;
         var code = StatusCode.Internal;
+        var timeBefore = Stopwatch.GetElapsedTime(startedAt);
+        var admittedFrom = time.GetTimestamp();
         try
         {
             var refusal = Status.DefaultSuccess;
@@ -82,7 +85,8 @@ internal sealed class GrpcMiddleware(NodeServices node, RequestLimits limits, Me
 
             if ((!isUnary || route.IsLogin) && refusal.Equals(ErrorTable.TooManyRequests)) refusal = ErrorTable.TryAgain(refusal);
             if (isStarting && refusal.StatusCode == StatusCode.OK) refusal = await node.Handler.WaitForStartAsync(call, route.Method);
-            if (refusal.StatusCode == StatusCode.OK && !GrpcTimeout.TryReduce(context.Request.Headers, startedAt))
+            var elapsed = timeBefore + time.GetElapsedTime(admittedFrom);
+            if (refusal.StatusCode == StatusCode.OK && !GrpcTimeout.TryReduce(context.Request.Headers, elapsed))
                 refusal = ErrorTable.DeadlineExceeded;
             if (refusal.StatusCode != StatusCode.OK)
             {

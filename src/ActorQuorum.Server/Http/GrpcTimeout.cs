@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 
@@ -17,10 +16,10 @@ internal static class GrpcTimeout
     /// Takes the time since a call's start off its header, because Grpc.AspNetCore starts its timer only when it gets the call. Returns
     /// false if no time is left.
     /// </summary>
-    public static bool TryReduce(IHeaderDictionary headers, long startedAt)
+    public static bool TryReduce(IHeaderDictionary headers, TimeSpan elapsed)
     {
         if (headers.GrpcTimeout.Count != 1 || !TryParse(headers.GrpcTimeout!, out var timeout)) return true;
-        var leftMilliseconds = (long)Math.Ceiling((timeout - Stopwatch.GetElapsedTime(startedAt)).TotalMilliseconds);
+        var leftMilliseconds = (long)Math.Ceiling((timeout - elapsed).TotalMilliseconds);
         if (leftMilliseconds <= 0) return false;
         if (leftMilliseconds <= MaxCount && leftMilliseconds < timeout.TotalMilliseconds)
             headers.GrpcTimeout = string.Create(CultureInfo.InvariantCulture, $"{leftMilliseconds}m");

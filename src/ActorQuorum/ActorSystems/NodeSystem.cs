@@ -79,6 +79,7 @@ internal static class NodeSystem
         var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
         if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
+        if (options.LinkTime is { } time) setup = setup.And(new LinkTimeSetup(time));
         if (options.Frames is { } frames) setup = setup.And(frames);
         return options.HasLanes ? setup : setup.And(new NoLanesSetup());
     }
@@ -110,6 +111,9 @@ internal sealed record NodeSystemOptions
     public bool IsInsecure { get; init; }
 
     public bool HasLanes { get; init; } = true;
+
+    /// <summary>The clock by which a connection counts as slow or stalled. Null is the system's.</summary>
+    public TimeProvider? LinkTime { get; init; }
 
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 

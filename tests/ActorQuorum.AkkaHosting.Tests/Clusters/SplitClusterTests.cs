@@ -15,6 +15,7 @@ public sealed class SplitClusterTests
     private static readonly QuorumLeaseOptions s_lease = new() { TimeToLive = TimeSpan.FromSeconds(10) };
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_cluster_singleton_stays_unique_during_a_split_brain()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

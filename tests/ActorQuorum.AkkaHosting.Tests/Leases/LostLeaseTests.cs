@@ -8,6 +8,7 @@ public sealed class LostLeaseTests
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_system_without_a_quorum_loses_its_lease_before_another_one_gets_it()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

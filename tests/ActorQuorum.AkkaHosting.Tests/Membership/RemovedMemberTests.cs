@@ -27,6 +27,7 @@ public sealed class RemovedMemberTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_member_that_an_operator_downed_never_hosts_a_quorum_singleton_again()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
@@ -58,6 +59,7 @@ public sealed class RemovedMemberTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_member_that_joined_the_losing_side_stops_with_it()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -26,6 +26,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [MemberData(nameof(Seeds))]
     public async Task Any_rows_return_unchanged_from_the_quorum_however_often_the_copies_stop(int seed)
     {

@@ -36,6 +36,7 @@ public sealed class SimulatedHoldersTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_run() => Run(seed: 3).Cluster.TraceHash.ShouldBe(Run(seed: 3).Cluster.TraceHash);
 
     /// <summary>The singleton stores its actor's path. That ends with a random number of Akka, whose length changes the run.</summary>

@@ -29,6 +29,7 @@ public sealed class FrameTransportTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task A_cluster_survives_lost_frames_and_the_loss_of_its_leader()
     {
         var network = new UnreliableNetwork(lostPerHundred: 5);

@@ -13,9 +13,9 @@ internal sealed class EtcdProcesses : ThreeProcesses
     protected override ChildProcess Launch(int index)
     {
         var (client, peer) = ($"http://{Endpoints[index]}", GetPeerUrl(index));
-        return new("etcd",
+        return new(
         [
-            $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}",
+            "etcd", $"--name=n{index + 1}", $"--data-dir={Path.Combine(Files.Path, $"n{index + 1}")}",
             $"--listen-client-urls={client}", $"--advertise-client-urls={client}",
             $"--listen-peer-urls={peer}", $"--initial-advertise-peer-urls={peer}", "--quota-backend-bytes=8000000000",
             $"--initial-cluster={string.Join(',', Enumerable.Range(0, 3).Select(i => $"n{i + 1}={GetPeerUrl(i)}"))}",

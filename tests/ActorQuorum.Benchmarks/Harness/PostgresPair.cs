@@ -1,4 +1,4 @@
-using System.Diagnostics;
+using CliWrap.Buffered;
 using Npgsql;
 
 namespace ActorQuorum.Benchmarks.Harness;
@@ -58,10 +58,8 @@ internal sealed class PostgresPair : IAsyncDisposable
 
     private static async Task RunAsync(string program, string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
-        var output = await process.StandardOutput.ReadToEndAsync().WaitAsync(s_commandTimeout);
-        await process.WaitForExitAsync().WaitAsync(s_commandTimeout);
-        if (process.ExitCode != 0) throw new InvalidOperationException($"{program} {string.Join(' ', arguments)} failed: {output}");
+        using var deadline = new CancellationTokenSource(s_commandTimeout);
+        await CliWrap.Cli.Wrap(program).WithArguments(arguments).ExecuteBufferedAsync(deadline.Token);
     }
 
     private async Task StartServerAsync(string data, int port)

@@ -41,13 +41,9 @@ internal sealed class QuorumProcesses : ThreeProcesses
             $"actorquorum.node {{ name = n4, data-dir = \"{data}\" }}\n"
             + $"actorquorum.cluster {{ id = local, members {{ n4 {{ peer = \"{Fourth.Peer}\", client = \"{Fourth.Client}\" }} }} }}\n"
             + _settings);
-        return new("dotnet", [Command, "run", "-c", config, "--join", Endpoints[0]], onOutputLine);
+        return new([ChildProcess.Aq, "run", "-c", config, "--join", Endpoints[0]], new() { OnOutput = onOutputLine });
     }
 
-    private static string Command { get; } = Path.Combine(AppContext.BaseDirectory, "aq.dll");
-
     protected override ChildProcess Launch(int index) =>
-        new(
-            Program ?? "dotnet", [.. Program is null ? [Command] : (string[])[], "run", "-c", _files.GetConfigPath($"n{index + 1}")],
-            heapBytes: HeapBytes);
+        new([Program ?? ChildProcess.Aq, "run", "-c", _files.GetConfigPath($"n{index + 1}")], new() { HeapBytes = HeapBytes });
 }

@@ -47,7 +47,7 @@ internal sealed class VotingProcess : IDisposable
     {
         Name = name;
         string[] words = ["vote", "127.0.0.1", Text(port), "127.255.255.255", Text(broadcastPort), "-n", name];
-        _process = new("dotnet", [Path.Combine(AppContext.BaseDirectory, "aq.dll"), .. words], RecordLine);
+        _process = new([ChildProcess.Aq, .. words], new() { OnOutput = RecordLine });
     }
 
     public string Name { get; }
@@ -63,7 +63,7 @@ internal sealed class VotingProcess : IDisposable
     public void Kill(StopTime at)
     {
         at.SetToNow();
-        _process.Kill();
+        _process.Dispose();
     }
 
     public void Leave(StopTime at)

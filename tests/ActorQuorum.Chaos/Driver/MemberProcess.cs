@@ -1,11 +1,10 @@
 using System.ComponentModel;
-using System.Diagnostics;
 using System.Runtime.InteropServices;
 
 namespace ActorQuorum.Chaos.Driver;
 
 /// <summary>One run of the member program. Disposing it kills the process.</summary>
-internal sealed class MemberProcess(int member, string name, bool isFounder, Process process) : IDisposable
+internal sealed class MemberProcess(int member, string name, bool isFounder, ChildProcess process) : IDisposable
 {
     private const int ContinueSignal = 18;
     private const int StopSignal = 19;
@@ -24,12 +23,7 @@ internal sealed class MemberProcess(int member, string name, bool isFounder, Pro
 
     public void Resume() => Send(ContinueSignal);
 
-    public void Dispose()
-    {
-        process.Kill();
-        process.WaitForExit();
-        process.Dispose();
-    }
+    public void Dispose() => process.Dispose();
 
     [DllImport("libc", EntryPoint = "kill", SetLastError = true)]
     [DefaultDllImportSearchPaths(DllImportSearchPath.SafeDirectories)]

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Chaos.Faults;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.Chaos.Driver;
 
@@ -53,7 +54,7 @@ internal sealed class Network(IReadOnlyList<int> members) : IDisposable
     /// <summary>Connects the driver to every member. These links are never cut.</summary>
     public async Task ConnectDriverAsync()
     {
-        await RunIpAsync(new("ip", ["-batch", "-"]), "the driver", members.SelectMany(member => new[]
+        await RunIpAsync(["ip", "-batch", "-"], members.SelectMany(member => new[]
         {
             $"link add member{member} up type veth peer name driver netns {_holders[member].Id}",
             $"address add {DriverHost} peer {GetServiceHost(member)} dev member{member}",
@@ -87,12 +88,8 @@ internal sealed class Network(IReadOnlyList<int> members) : IDisposable
     }
 
     /// <summary>Starts a command in the member's namespace. Its output goes to the file <c>NAME.log</c> in the directory.</summary>
-    public Process Run(int member, string name, string directory, IEnumerable<string> command)
-    {
-        var start = Enter(member, ["sh", "-c", $"exec \"$@\" </dev/null >{name}.log 2>&1", "sh", .. command]);
-        start.WorkingDirectory = directory;
-        return Process.Start(start)!;
-    }
+    public ChildProcess Run(int member, string name, string directory, IEnumerable<string> command) =>
+        new(Enter(member, ["sh", "-c", $"exec \"$@\" </dev/null >{name}.log 2>&1", "sh", .. command]), new() { Folder = directory });
 
     public void Dispose()
     {
@@ -103,21 +100,14 @@ internal sealed class Network(IReadOnlyList<int> members) : IDisposable
         }
     }
 
-    private static async Task RunIpAsync(ProcessStartInfo start, string owner, IEnumerable<string> commands)
-    {
-        start.RedirectStandardInput = true;
-        using var ip = Process.Start(start)!;
-        foreach (var command in commands) await ip.StandardInput.WriteLineAsync(command);
-        ip.StandardInput.Close();
-        await ip.WaitForExitAsync();
-        if (ip.ExitCode != 0) throw new IOException($"ip could not configure the network of {owner}.");
-    }
+    private static async Task RunIpAsync(string[] ip, IEnumerable<string> commands) =>
+        await (string.Concat(commands.Select(command => $"{command}\n")) | CliWrap.Cli.Wrap(ip[0]).WithArguments(ip[1..]))
+            .ExecuteBufferedAsync();
 
     private IEnumerable<int> GetOthers(int member) => members.Where(other => other != member);
 
-    private ProcessStartInfo Enter(int member, IEnumerable<string> command) =>
-        new("nsenter", [$"--net=/proc/{_holders[member].Id}/ns/net", .. command]);
+    private string[] Enter(int member, string[] command) => ["nsenter", $"--net=/proc/{_holders[member].Id}/ns/net", .. command];
 
     private Task ConfigureAsync(Func<int, IEnumerable<string>> getCommands) =>
-        Task.WhenAll(members.Select(member => RunIpAsync(Enter(member, ["ip", "-batch", "-"]), $"member {member}", getCommands(member))));
+        Task.WhenAll(members.Select(member => RunIpAsync(Enter(member, ["ip", "-batch", "-"]), getCommands(member))));
 }

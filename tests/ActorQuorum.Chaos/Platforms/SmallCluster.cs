@@ -13,7 +13,7 @@ internal sealed class SmallCluster : IDisposable
 
     private readonly Launcher[] _launchers;
     private readonly int _basePort;
-    private readonly Dictionary<int, Process> _running = [];
+    private readonly Dictionary<int, ChildProcess> _running = [];
     private readonly Dictionary<int, string> _lastLines = [];
     private readonly StreamWriter _log;
     private readonly HashSet<string> _seenFiles = [];
@@ -70,8 +70,7 @@ internal sealed class SmallCluster : IDisposable
         foreach (var member in killed)
         {
             _running.Remove(member, out var process);
-            process!.WaitForExit();
-            process.Dispose();
+            process!.Dispose();
         }
     }
 

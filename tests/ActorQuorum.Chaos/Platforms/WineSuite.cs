@@ -46,8 +46,8 @@ internal sealed class WineSuite(string directory, string runner, string causesFi
         for (var start = 0; start < MaxStarts; start++)
         {
             using var process = new Launcher(folder, "wine", $"{RunnerName}.exe").Start([name, $"Z:{results}"], _ => { });
-            process.StandardInput.Close();
-            await process.WaitForExitAsync();
+            process.CloseInput();
+            await process.WaitForExitAsync(Timeout.InfiniteTimeSpan);
 
             // After a crash, Wine's exit code can be 0.
             var lines = File.Exists(results) ? File.ReadLines(results).Select(line => line.Split('\t')).ToList() : [];

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 
 namespace ActorQuorum.Chaos.Pressure;
 
@@ -7,47 +6,26 @@ namespace ActorQuorum.Chaos.Pressure;
 internal sealed class NodeProcess(string name, string program, IReadOnlyList<string> arguments, Violations violations) : IDisposable
 {
     private readonly ConcurrentQueue<string> _log = new();
-    private Process? _process;
-    private volatile bool _isKilled;
+    private ChildProcess? _process;
 
     public string Name => name;
 
     public IReadOnlyList<string> Log => [.. _log];
 
-    public void Start()
-    {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        start.Environment["DOTNET_GCHeapHardLimit"] = $"0x{PressurePlan.HeapBytes:X}";
-        _isKilled = false;
-        _process = new() { StartInfo = start, EnableRaisingEvents = true };
-        _process.OutputDataReceived += OnLine;
-        _process.ErrorDataReceived += OnLine;
-        _process.Exited += OnExited;
-        _process.Start();
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
-    }
+    public void Start() => _process = new(
+        [program, .. arguments], new() { HeapBytes = PressurePlan.HeapBytes, OnOutput = OnLine, OnError = OnLine, OnExit = OnExit });
 
-    public void Kill()
-    {
-        if (_process is null) return;
-        _isKilled = true;
-        _process.Kill();
-        _process.WaitForExit();
-        _process.Dispose();
-        _process = null;
-    }
+    public void Kill() => _process?.Dispose();
 
     public void Dispose() => Kill();
 
-    private void OnExited(object? sender, EventArgs e)
+    private void OnExit(ChildProcess process)
     {
-        if (!_isKilled && sender == _process) violations.Add("no node ends", $"{name} has ended");
+        if (!process.WasKilled) violations.Add("no node ends", $"{name} has ended");
     }
 
-    private void OnLine(object sender, DataReceivedEventArgs line)
+    private void OnLine(string text)
     {
-        if (line.Data is not { } text) return;
         _log.Enqueue(text);
         var isOutOfMemory = text.Contains("OutOfMemory", StringComparison.Ordinal)
             || text.Contains("out of memory", StringComparison.OrdinalIgnoreCase);

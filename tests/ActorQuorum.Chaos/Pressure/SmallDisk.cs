@@ -1,5 +1,5 @@
-using System.Diagnostics;
 using ActorQuorum.Platform.Files;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.Chaos.Pressure;
 
@@ -24,10 +24,9 @@ internal sealed class SmallDisk : IDisposable
     /// <exception cref="SetupException">The program fails.</exception>
     public static void Run(string program, params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true })!;
-        var error = process.StandardError.ReadToEnd();
-        process.WaitForExit();
-        if (process.ExitCode != 0) throw new SetupException($"`{program} {string.Join(' ', arguments)}` failed: {error.Trim()}");
+        var command = CliWrap.Cli.Wrap(program).WithArguments(arguments).WithValidation(CliWrap.CommandResultValidation.None);
+        var result = command.ExecuteBufferedAsync().GetAwaiter().GetResult();
+        if (!result.IsSuccess) throw new SetupException($"`{command}` failed: {result.StandardError.Trim()}");
     }
 
     /// <summary>Returns the node's files. A file that is deleted meanwhile is left out.</summary>

@@ -14,7 +14,7 @@ public sealed class MutualTlsTests(RunningNodes nodes)
     public async Task The_old_transport_section_turns_on_tls_between_members()
     {
         var folder = nodes.GetPath("certificates").Replace('\\', '/');
-        (await ChildProcess.RunAsync(ChildProcess.Command, "certs", "--dir", folder, "n1=127.0.0.1")).ShouldSucceed();
+        (await Programs.RunAsync([ChildProcess.Aq, "certs", "--dir", folder, "n1=127.0.0.1"])).ShouldSucceed();
         using var certificate = X509Certificate2.CreateFromPemFile($"{folder}/n1.crt", $"{folder}/n1.key");
         await File.WriteAllBytesAsync($"{folder}/n1.pfx", certificate.Export(X509ContentType.Pkcs12, "secret"));
         var peer = Loopback.FreeAddress();

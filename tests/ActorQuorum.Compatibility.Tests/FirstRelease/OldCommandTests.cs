@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Text.Json;
 
 namespace ActorQuorum.Compatibility.Tests.FirstRelease;
@@ -49,12 +48,10 @@ public sealed class OldCommandTests(RunningNodes nodes)
     public async Task The_endpoints_of_etcdctl_are_ignored()
     {
         // The missing file stops the command after it has read the endpoints, and before it connects to the default ones.
-        var start = new ProcessStartInfo("dotnet", [ChildProcess.OldCommand, "get", "key", "--cacert", nodes.GetPath("missing.crt")])
-        {
-            Environment = { ["ETCDCTL_ENDPOINTS"] = "not an address", ["AQ_ENDPOINTS"] = null },
-        };
+        string[] get = [Programs.OldCommand, "get", "key", "--cacert", nodes.GetPath("missing.crt")];
+        var options = new ChildOptions { Variables = { ["ETCDCTL_ENDPOINTS"] = "not an address", ["AQ_ENDPOINTS"] = null } };
 
-        (await ChildProcess.RunAsync(start)).Errors.ShouldContain("missing.crt");
+        (await Programs.RunAsync(get, options)).Errors.ShouldContain("missing.crt");
     }
 
     [Fact]
@@ -73,11 +70,11 @@ public sealed class OldCommandTests(RunningNodes nodes)
         var configuration = new DirectoryInfo(AppContext.BaseDirectory).Parent!.Name;
         var library = Path.Combine(Repository.Root, "src/ActorQuorum.Cli/bin", configuration, "net10.0/actorquorum.dll");
 
-        (await ChildProcess.RunAsync(library, "get", "a", "--endpoints", nodes.Addresses[2])).ShouldSucceed().ShouldBe("a\nb\n");
-        (await ChildProcess.RunAsync(library, "put")).Errors.ShouldStartWith("actorquorum: ");
+        (await Programs.RunAsync([library, "get", "a", "--endpoints", nodes.Addresses[2]])).ShouldSucceed().ShouldBe("a\nb");
+        (await Programs.RunAsync([library, "put"])).Errors.ShouldStartWith("actorquorum: ");
     }
 
-    private static Task<ProcessResult> RunAsync(params string[] arguments) => ChildProcess.RunAsync(ChildProcess.Command, arguments);
+    private static Task<ChildProcess> RunAsync(params string[] arguments) => Programs.RunAsync([ChildProcess.Aq, .. arguments]);
 
-    private static Task<ProcessResult> RunOldAsync(params string[] arguments) => ChildProcess.RunAsync(ChildProcess.OldCommand, arguments);
+    private static Task<ChildProcess> RunOldAsync(params string[] arguments) => Programs.RunAsync([Programs.OldCommand, .. arguments]);
 }

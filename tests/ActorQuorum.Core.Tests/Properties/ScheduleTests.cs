@@ -12,6 +12,7 @@ namespace ActorQuorum.Core.Tests.Properties;
 public sealed class ScheduleTests
 {
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(3, 80, 1800)]
     [InlineData(5, 40, 2500)]
     public void A_bootstrapped_cluster_keeps_all_guarantees(int members, int schedules, int length) =>

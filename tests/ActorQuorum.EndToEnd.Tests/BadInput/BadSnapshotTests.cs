@@ -137,7 +137,7 @@ public sealed partial class BadSnapshotTests : IDisposable
         var head = new SnapshotHeader(
             0xC1, 0, new SnapshotMetadata(7, 3, Core.Raft.Members.Membership.Empty, []), DateTimeOffset.UnixEpoch);
         using (var writer = new SnapshotWriter(new LocalFileSystem().Open(path, create: true), head, blockBytes: 200))
-        using (var capture = store.Capture())
+        using (var capture = store.Files.Capture())
         {
             while (capture.WriteNext(writer, 300))
             {

@@ -50,24 +50,22 @@ public sealed class SmallHeapTests(ITestOutputHelper output) : IAsyncLifetime
     [Fact]
     public async Task A_burst_of_small_transactions_stops_at_the_quota()
     {
+        const int parts = 600;
         var leader = await Cluster.LeaderAsync();
         using var endpoint = new Endpoint(leader.ClientAddress);
 
-        // Together, these keys would take twice the heap. A slow node refuses most as too many, and a client then sends those again.
-        var unsent = new ConcurrentDictionary<int, bool>(Enumerable.Range(0, 600).ToDictionary(part => part, _ => true));
-        await Eventually.HoldsAsync("the store is full", SendBurstAsync, Cluster.Describe, within: s_timeout);
+        // Together, these keys would take twice the heap. How many the node takes depends on its speed, but it must survive them.
+        await Task.WhenAll(Enumerable.Range(0, parts).Select(SendPartAsync));
 
+        // One transaction at a time cannot overload it, so only the quota can end these.
+        for (var part = parts; part < 2 * parts && !IsFull(); part++) await SendPartAsync(part);
+        IsFull().ShouldBeTrue(Cluster.Describe());
         await ShouldBeEmptiedAndReplayedAsync();
 
-        async Task<bool> SendBurstAsync()
-        {
-            await Task.WhenAll(unsent.Keys.Select(part => TryAsync(leader, $"burst {part}", async () =>
-            {
-                await SendAsync(endpoint, Nest(Enumerable.Range(part * 2000, 2000).Select(PutSmall)));
-                unsent.TryRemove(part, out _);
-            })));
-            return _outcomes.Keys.Any(outcome => outcome.Contains("space exceeded"));
-        }
+        Task SendPartAsync(int part) =>
+            TryAsync(leader, $"part {part}", () => SendAsync(endpoint, Nest(Enumerable.Range(part * 2000, 2000).Select(PutSmall))));
+
+        bool IsFull() => _outcomes.Keys.Any(outcome => outcome.Contains("space exceeded"));
     }
 
     private static RequestOp PutSmall(int number) => new() { RequestPut = new() { Key = SmallKey(number) } };

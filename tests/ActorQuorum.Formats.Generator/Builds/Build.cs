@@ -1,65 +1,29 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
-
 namespace ActorQuorum.Formats.Generator.Builds;
 
 /// <summary>The command-line program of some commit.</summary>
 internal sealed class Build(string program)
 {
-    public ChildProcess Start(string directory, IEnumerable<string> arguments)
-    {
-        var start = program.EndsWith(".dll", StringComparison.Ordinal)
-            ? new ProcessStartInfo("dotnet", [program, .. arguments])
-            : new ProcessStartInfo(program, arguments);
-        start.WorkingDirectory = directory;
-        start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
-        start.Environment["NO_COLOR"] = "1";
-        return new(Process.Start(start)!);
-    }
+    public ChildProcess Start(string directory, IEnumerable<string> arguments) =>
+        new([program, .. arguments], new() { Folder = directory });
 }
 
-internal sealed class ChildProcess : IDisposable
+/// <summary>The generator stops as soon as a program fails.</summary>
+internal static class ProcessChecks
 {
-    private readonly Process _process;
-    private readonly ConcurrentQueue<string?> _lines = new();
-
-    public ChildProcess(Process process)
+    public static void ThrowIfExited(this ChildProcess process)
     {
-        _process = process;
-        process.OutputDataReceived += (_, line) => _lines.Enqueue(line.Data);
-        process.ErrorDataReceived += (_, line) => _lines.Enqueue(line.Data);
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
+        if (process.HasExited) throw new InvalidOperationException($"{process}");
     }
 
-    public string Output => string.Join('\n', _lines.OfType<string>());
-
-    public void ThrowIfExited()
+    public static async Task WaitForSuccessAsync(this ChildProcess process)
     {
-        if (_process.HasExited) throw Failed();
-    }
-
-    public async Task WaitForSuccessAsync()
-    {
-        await _process.WaitForExitAsync().WaitAsync(Wait.Limit);
-        if (_process.ExitCode != 0) throw Failed();
+        if (await process.WaitForExitAsync(Wait.Limit) != 0) throw new InvalidOperationException($"{process}");
     }
 
     /// <summary>Stops a node cleanly.</summary>
-    public async Task QuitAsync()
+    public static Task QuitAsync(this ChildProcess process)
     {
-        await _process.StandardInput.WriteLineAsync('q');
-        await WaitForSuccessAsync();
+        process.Type("q");
+        return process.WaitForSuccessAsync();
     }
-
-    /// <summary>Kills the process if it is still running, like <c>kill -9</c>.</summary>
-    public void Dispose()
-    {
-        _process.Kill();
-        _process.WaitForExit();
-        _process.Dispose();
-    }
-
-    private InvalidOperationException Failed() =>
-        new($"`{string.Join(' ', _process.StartInfo.ArgumentList)}` exited with code {_process.ExitCode}:\n{Output}");
 }

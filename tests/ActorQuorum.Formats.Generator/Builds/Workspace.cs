@@ -28,7 +28,7 @@ internal sealed class Workspace(Build build) : IDisposable
     {
         using var process = build.Start(Root, arguments);
         await process.WaitForSuccessAsync();
-        return process.Output;
+        return $"{process.Output}\n{process.Errors}".Trim('\n');
     }
 
     /// <summary>Starts nodes, and waits until they can serve requests.</summary>

@@ -30,10 +30,10 @@ internal static partial class VoteScenario
             () =>
             {
                 node.ThrowIfExited();
-                return Task.FromResult(MasterLine.IsMatch(node.Output));
+                return Task.FromResult(MasterLine.IsMatch(node.Output + node.Errors));
             },
             "the node is master");
         await node.QuitAsync();
-        return MasterLine.Match(node.Output).Groups[1].Value;
+        return MasterLine.Match(node.Output + node.Errors).Groups[1].Value;
     }
 }

@@ -26,7 +26,7 @@ internal static class ClientTargets
 
     private static readonly JsonFormatter s_formatter = new(JsonFormatter.Settings.Default.WithPreserveProtoFieldNames(true));
     private static readonly AuthTokens s_tokens = new(TimeProvider.System);
-    private static readonly AuthState s_users = StoreTargets.NewStore(withUsers: true).Auth;
+    private static readonly AuthState s_users = StoreTargets.NewStore(withUsers: true).View.Auth;
 
     /// <summary>The first input byte selects the API method.</summary>
     public static FuzzTarget Documents { get; } = new("JSON gateway", [.. DocumentSamples()], static bytes =>

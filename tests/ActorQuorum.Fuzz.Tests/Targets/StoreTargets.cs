@@ -139,7 +139,7 @@ internal static class StoreTargets
     /// <summary>The first byte of each sample selects a store with or without users.</summary>
     private static IEnumerable<byte[]> CommandSamples()
     {
-        var users = NewStore(withUsers: true).Auth.Users;
+        var users = NewStore(withUsers: true).View.Auth.Users;
         foreach (var caller in new[] { default, Caller.Process, users["root"].ToCaller(), users["a"].ToCaller() })
         {
             var withUsers = (byte)(caller.Kind == CallerKind.User ? 1 : 0);

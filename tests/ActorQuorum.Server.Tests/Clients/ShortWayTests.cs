@@ -134,6 +134,7 @@ public sealed class ShortWayTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -11,6 +11,7 @@ namespace ActorQuorum.Server.Tests.Clients;
 public sealed class StarvedPoolTests
 {
     [Theory]
+    [Trait("Length", "long")]
     [InlineData("renewed")]
     [InlineData("lost")]
     [InlineData("renewed by a node")]

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Globalization;
 using Xunit.Abstractions;
 
@@ -32,32 +31,27 @@ public sealed class CostTests(ITestOutputHelper output)
 
     private static async Task<string> MeasureAsync()
     {
-        var directory = Directory.CreateTempSubdirectory("aq-costs-");
-        using var process = Process.Start(new ProcessStartInfo("dotnet", [typeof(CostProgram).Assembly.Location, directory.FullName])
+        var options = new ChildOptions
         {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            Environment =
+            // The sizes of pools depend on the memory and on the processors.
+            HeapBytes = 1 << 30,
+            Variables =
             {
+                ["DOTNET_PROCESSOR_COUNT"] = "2",
+
                 // Optimized code allocates less, and tiered compilation would switch to it at an arbitrary moment.
                 ["DOTNET_TieredCompilation"] = "0",
-
-                // The sizes of pools depend on the processors and on the memory.
-                ["DOTNET_PROCESSOR_COUNT"] = "2",
-                ["DOTNET_GCHeapHardLimit"] = "0x40000000",
             },
-        })!;
+        };
+        var directory = Directory.CreateTempSubdirectory("aq-costs-");
         try
         {
-            var (table, errors) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-            await process.WaitForExitAsync().WaitAsync(TimeSpan.FromMinutes(5));
-            process.ExitCode.ShouldBe(0, await errors);
-            return await table;
+            await using var process = new ChildProcess([typeof(CostProgram).Assembly.Location, directory.FullName], options);
+            (await process.WaitForExitAsync(TimeSpan.FromMinutes(5))).ShouldBe(0, process.Errors);
+            return process.Output;
         }
         finally
         {
-            process.Kill();
-            await process.WaitForExitAsync();
             directory.Delete(recursive: true);
         }
     }

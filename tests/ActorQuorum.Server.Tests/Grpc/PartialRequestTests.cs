@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Net;
 using ActorQuorum.Etcd;
+using ActorQuorum.Server.Calls;
 using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Grpc;
@@ -41,15 +42,15 @@ public sealed class PartialRequestTests
     [Fact]
     public async Task The_deadline_includes_the_time_in_which_the_body_arrives()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        var timeout = TimeSpan.FromMilliseconds(300);
+        var time = new ManualTime();
+        await using var rig = await ServerRig.OpenAsync(time: time);
         var content = new LateContent(WireClient.Frame(s_put), async () =>
         {
-            while (rig.Server.Budget.TakenBytes == 0) await Task.Delay(1);
-            await Task.Delay(2 * timeout);
+            await Eventually.ShouldBeAsync(() => time.Waiting.Contains(SlowClientGuard.Timeout), "the server waits for the last byte");
+            time.Advance(TimeSpan.FromSeconds(9));
         });
 
-        (await SendAsync(rig, content, "grpc-timeout", $"{timeout.Milliseconds}m")).ShouldBe("4");
+        (await SendAsync(rig, content, "grpc-timeout", "8S")).ShouldBe("4");
 
         rig.Node.Requests.ShouldBe(0);
     }

@@ -1,6 +1,8 @@
 using System.Buffers;
+using System.IO.Pipelines;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Buffers;
+using ActorQuorum.Server.Calls;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 
@@ -84,6 +86,25 @@ public sealed class ConnectionMemoryTests
         _budget.TakenBytes.ShouldBe(ConnectionBytes);
     }
 
+    [Theory]
+    [InlineData(0, ConnectionMemory.BlockBytes)]
+    [InlineData(2048, SlowClientGuard.LargeBlockBytes)]
+    public void A_long_write_gets_large_buffers_only_on_a_fast_connection(int movedBlocks, int expectedBytes)
+    {
+        using var connection = new ConnectionAccount(new MemoryBudget(limitBytes: 1 << 30), ConnectionBytes, _time).TryOpen(_ => { })!;
+        _time.Advance(TimeSpan.FromSeconds(1));
+        for (var i = 0; i < movedBlocks; i++) connection.Rent().Dispose();
+        var pipe = new Pipe(new(connection));
+        var output = new BulkOutput(new Transport(pipe.Reader, pipe.Writer), connection);
+
+        output.GetMemory().Length.ShouldBe(ConnectionMemory.BlockBytes);
+        output.Advance(ConnectionMemory.BlockBytes);
+
+        output.GetMemory().Length.ShouldBe(expectedBytes);
+    }
+
     private static List<IMemoryOwner<byte>> Rent(ConnectionMemory connection, int count) =>
         [.. Enumerable.Range(0, count).Select(_ => connection.Rent())];
+
+    private sealed record Transport(PipeReader Input, PipeWriter Output) : IDuplexPipe;
 }

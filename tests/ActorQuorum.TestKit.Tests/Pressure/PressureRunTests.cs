@@ -16,6 +16,7 @@ public sealed class PressureRunTests
     public void A_backlog_of_upkeep_costs_no_holder_its_lock() => Run(150, LoadKind.Overwrite, Hardship.SlowUpkeepDisk);
 
     [Fact]
+    [Trait("Length", "long")]
     public void Slow_merges_cost_no_holder_its_lock() => Run(168, LoadKind.Churn, Hardship.SlowMerges);
 
     [Fact]
@@ -28,13 +29,16 @@ public sealed class PressureRunTests
     public void A_member_without_room_for_its_next_snapshot_frees_its_garbage() => Run(6181, LoadKind.LargeLease, Hardship.SharedDisk);
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_snapshot_that_is_larger_than_the_last_one_does_not_fill_the_disk() => Run(6250, LoadKind.Overwrite);
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_run() =>
         Run(4, LoadKind.Churn, Hardship.Crashes).Cluster.TraceHash.ShouldBe(Run(4, LoadKind.Churn).Cluster.TraceHash);
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_failed_run_names_each_violated_guarantee_and_its_shape()
     {
         var run = new PressureRun(new() { Seed = 13 });

@@ -6,6 +6,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 public sealed class JournalClustersTests
 {
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_run() => Run(3, seconds: 4).TraceHash.ShouldBe(Run(3, seconds: 4).TraceHash);
 
     [Fact]
@@ -21,6 +22,7 @@ public sealed class JournalClustersTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_operator() => Operate(3, seconds: 3).TraceHash.ShouldBe(Operate(3, seconds: 3).TraceHash);
 
     [Fact]

@@ -1,6 +1,6 @@
-using System.Diagnostics;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Faults;
+using CliWrap.Buffered;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
@@ -40,13 +40,13 @@ public sealed class SimulationRunTests
     /// Hash codes of strings differ between processes, so a trace that depends on the order of a dictionary would differ too.
     /// </summary>
     [Fact]
+    [Trait("Length", "long")]
     public async Task The_same_seed_gives_the_same_trace_in_another_process()
     {
         var host = Environment.GetEnvironmentVariable("DOTNET_HOST_PATH") ?? "dotnet";
-        using var other = Process.Start(
-            new ProcessStartInfo(host, [typeof(TraceProgram).Assembly.Location, "3"]) { RedirectStandardOutput = true })!;
+        var other = CliWrap.Cli.Wrap(host).WithArguments([typeof(TraceProgram).Assembly.Location, "3"]).ExecuteBufferedAsync();
         var hash = TraceProgram.ComputeTraceHash(3);
-        var printed = await other.StandardOutput.ReadToEndAsync();
+        var printed = (await other).StandardOutput;
         printed.Trim().ShouldBe($"{hash}");
     }
 
@@ -78,6 +78,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Each_seed_has_its_own_selection_of_faults()
     {
         Nemesis CreateNemesis(ulong seed) => new(new SimulatedCluster(3, seed), seed, Nemesis.All);

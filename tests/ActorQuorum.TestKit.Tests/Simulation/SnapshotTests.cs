@@ -85,6 +85,7 @@ public sealed class SnapshotTests
     /// takes longer to send than an election timeout.
     /// </summary>
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(64 << 10, true)]
     [InlineData(16 << 20, false)]
     public void A_snapshot_does_not_delay_heartbeats_unless_its_chunks_are_huge(int chunkBytes, bool isLeaderHeard)

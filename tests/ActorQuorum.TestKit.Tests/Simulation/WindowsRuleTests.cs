@@ -74,6 +74,7 @@ public sealed class WindowsRuleTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(2)]
     public void All_guarantees_hold_while_other_programs_hold_files(ulong seed)

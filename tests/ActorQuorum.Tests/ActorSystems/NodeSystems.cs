@@ -24,6 +24,8 @@ internal sealed class NodeSystems : IAsyncDisposable
 
     public RecordingLoggers Loggers { get; } = new();
 
+    public TimeProvider? LinkTime { get; init; }
+
     public ActorSystem Create(
         string akka = "", NodeRuntime runtime = NodeRuntime.Loop, LimitOptions? limits = null, string host = "127.0.0.1", int port = 0,
         Socket? listener = null)
@@ -36,6 +38,7 @@ internal sealed class NodeSystems : IAsyncDisposable
             Limits = limits ?? new(),
             Akka = ConfigurationFactory.ParseString(akka).WithFallback(LongTimeouts),
             Loggers = Loggers,
+            LinkTime = LinkTime,
         });
         _systems.Add(system);
         return system;

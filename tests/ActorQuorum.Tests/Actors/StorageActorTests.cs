@@ -14,12 +14,13 @@ using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Replicas;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Akka.Actor;
+using Microsoft.Extensions.Time.Testing;
 
 namespace ActorQuorum.Tests.Actors;
 
 public sealed class StorageActorTests
 {
-    private readonly BusyClock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly ActorRig _rig;
     private readonly KeyValueStore _store = new();
     private readonly Replica _node;
@@ -101,7 +102,7 @@ public sealed class StorageActorTests
     {
         var pauses = new List<long>();
         _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, []) { Pauses = pauses });
-        _clock.Step = TimeSpan.FromMilliseconds(20);
+        _clock.AutoAdvanceAmount = TimeSpan.FromMilliseconds(20);
         Apply(Put(1), Put(2), Put(3));
         pauses.ShouldBe([1, 2]);
         _tally.Applied.ShouldBe(3);
@@ -146,7 +147,7 @@ public sealed class StorageActorTests
     [InlineData(3, 1)]
     public void A_snapshot_is_taken_after_transactions_that_would_slow_down_a_restart(int seconds, int snapshots)
     {
-        _clock.Step = TimeSpan.FromSeconds(seconds);
+        _clock.AutoAdvanceAmount = TimeSpan.FromSeconds(seconds);
         Apply(ExpensiveTxn(1));
         _rig.Advance(TimeSpan.FromSeconds(1));
         Apply(Put(2));
@@ -251,17 +252,5 @@ public sealed class StorageActorTests
             backlogs.Add(tally.Applied - _sent);
             _sent += commands.Length;
         }
-    }
-
-    /// <summary>A clock that advances by one step each time it is read.</summary>
-    private sealed class BusyClock : TimeProvider
-    {
-        private long _ticks;
-
-        public TimeSpan Step { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => _ticks += Step.Ticks;
     }
 }

@@ -158,7 +158,7 @@ public sealed class SnapshotFormatTests
         using var reader = new SnapshotReader(disk.Open(File, create: false), File, withHash: true);
         head = reader.Header;
         var store = new KeyValueStore();
-        IStateRestore restore = store.BeginRestore();
+        var restore = store.BeginRestore();
         restore.Read(reader);
         reader.Finish();
         restore.Install();

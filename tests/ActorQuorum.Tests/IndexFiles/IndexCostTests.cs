@@ -74,6 +74,19 @@ public sealed class IndexCostTests
     }
 
     [Fact]
+    public void A_short_range_is_read_in_one_pass_without_a_count()
+    {
+        var range = Command.Encode(CommandKind.Range, Txns.Get(ValueRig.Key(4000), ValueRig.Key(4010)).RequestRange);
+        var keys = new KeyInterval(Encoding.UTF8.GetBytes(ValueRig.Key(4000)), Encoding.UTF8.GetBytes(ValueRig.Key(4010)));
+        var scanBytes = _rig.CountReadBytes(() =>
+        {
+            foreach (var slot in _rig.Store.View.Index.Scan(keys)) slot.Key.ShouldNotBeEmpty();
+        });
+
+        _rig.CountReadBytes(() => _rig.Store.View.Query(range).Error.ShouldBeNull()).ShouldBe(scanBytes);
+    }
+
+    [Fact]
     public void A_search_for_a_new_key_rarely_reads_a_leaf()
     {
         (CountReads("") - CountReads("+")).ShouldBeGreaterThan(950);

@@ -24,6 +24,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData("header")]
     [InlineData("footer")]
     [InlineData("changes")]

@@ -38,6 +38,7 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void An_interrupted_transfer_continues()
     {
         FallBehind();
@@ -106,6 +107,7 @@ public sealed class IndexUpkeepTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_member_without_room_to_free_its_garbage_gets_a_snapshot_instead(bool isLeader)
@@ -136,6 +138,7 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_quota_counts_keys_in_files_and_overwriting_never_reaches_it()
     {
         Start(log => log with { QuotaBytes = 80_000 });
@@ -145,6 +148,7 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Writes_are_slowed_while_merging_is_behind()
     {
         Start(log => log with { MaintenanceRateBytes = 3000, IndexMemoryBytes = 1000 }, keys: 100);

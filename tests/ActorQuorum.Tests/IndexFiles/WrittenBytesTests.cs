@@ -9,6 +9,7 @@ public sealed class WrittenBytesTests
     private const int Writes = 1500;
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData("hot", 400)]
     [InlineData("hot", 60)]
     [InlineData("queue", 400)]

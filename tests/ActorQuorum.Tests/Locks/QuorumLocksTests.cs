@@ -77,29 +77,6 @@ public sealed class QuorumLocksTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_holder_without_a_quorum_loses_its_lock_before_another_can_acquire_it()
-    {
-        var options = new QuorumLockOptions { TimeToLive = TimeSpan.FromSeconds(6) };
-        QuorumNode[] others = [.. _cluster.Nodes.Where(node => node != _leader)];
-        await using var mine = new QuorumLocks(_leader.Store, options);
-        await using var theirs = new QuorumLocks(others[0].Store, s_longLease);
-        var held = await mine.AcquireAsync("a").InTime();
-        foreach (var other in others)
-        {
-            _cluster.Network.Cut(_leader, other);
-            _cluster.Network.Cut(other, _leader);
-        }
-
-        held.IsHeld.ShouldBeTrue();
-        await using var next = await theirs.AcquireAsync("a").InTime();
-        held.IsHeld.ShouldBeFalse();
-        // The cancellation can be late on a busy machine.
-        await Eventually.ShouldBeAsync(() => held.Lost.IsCancellationRequested, "the token is cancelled");
-        next.FencingToken.ShouldBeGreaterThan(held.FencingToken);
-        (await held.ReleaseAsync().InTime()).ShouldBeFalse();
-    }
-
-    [Fact]
     public async Task A_thousand_locks_need_one_lease_and_one_keep_alive()
     {
         var (time, gateway) = (new ManualTime(), new UnreliableGateway(_cluster["n1"]));

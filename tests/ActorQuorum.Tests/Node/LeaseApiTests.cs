@@ -42,17 +42,6 @@ public sealed class LeaseApiTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_lease_that_is_not_renewed_expires_with_its_keys()
-    {
-        // The TTL must outlast the write below.
-        var id = await Leases.GrantAsync(TimeSpan.FromSeconds(4)).InTime();
-        await _follower.Store.PutAsync("a", "1", lease: id).InTime();
-        await Eventually.ShouldBeAsync(() => _follower.Status.Revision == 3, "the lease expires");
-        (await _follower.Store.GetAsync("a").InTime()).ShouldBeNull();
-        (await Leases.ListAsync().InTime()).ShouldBeEmpty();
-    }
-
-    [Fact]
     public async Task Requests_that_cannot_succeed_are_refused()
     {
         await Leases.GrantAsync(TimeSpan.FromSeconds(60), id: 7).InTime();

@@ -65,6 +65,21 @@ public sealed class LongLogTests
         Should.Throw<StorageDamagedException>(() => Open(_disk)).Offset.ShouldBeInRange(2_800_000, 2_900_000);
     }
 
+    [Theory]
+    [InlineData(100, 0)]
+    [InlineData(300_000, 1)]
+    public void Only_a_large_write_leaves_the_cache_of_the_system(int valueBytes, int uncachings)
+    {
+        var files = new CountingFiles(_disk, ".wal");
+        using var storage = Open(files);
+        var entry = new Entry(1, 1, EntryKind.Command, SnapshotRig.Put("key", new string('v', valueBytes)));
+
+        storage.Log.Write([new PersistRequest(0, HardState.Initial with { Term = 1 }, 0, [entry], 1, 0, 1, [])]);
+        storage.Log.Flush();
+
+        files.Uncachings.ShouldBe(uncachings);
+    }
+
     private static ReadOnlyMemory<byte> Put(int i) => SnapshotRig.Put($"key{i}", ValueRig.Text($"{i}", i == 3 ? LargestBytes : 50_000 + i));
 
     private static uint Checksum(Entry entry) => Crc32C.Append(0, entry.Payload.Span);

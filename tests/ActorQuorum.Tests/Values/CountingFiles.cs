@@ -13,6 +13,8 @@ internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") :
 
     public long Flushes { get; private set; }
 
+    public int Uncachings { get; private set; }
+
     /// <summary>Whether to count flushes without waiting for the disk.</summary>
     public bool SkipsFlushes { get; init; }
 
@@ -65,6 +67,8 @@ internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") :
         }
 
         public void Preallocate(int bytes) => file.Preallocate(bytes);
+
+        public void Uncache() => owner.Uncachings++;
 
         public void Trim() => file.Trim();
 

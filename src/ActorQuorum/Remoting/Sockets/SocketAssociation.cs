@@ -38,7 +38,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         _stream = stream;
         _received = received;
         _flush = Flush;
-        Progress = new(TimeProvider.System, transport.Options.StallTimeout);
+        Progress = new(transport.Time, transport.Options.StallTimeout);
 
         // The read loop must not run on the thread of the actor that registers the handler.
         ReadHandlerSource = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -201,7 +201,8 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         var silence = TimeSpan.Zero;
         while (true)
         {
-            await write.WaitAsync(_transport.Options.StallTimeout - silence).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await write.WaitAsync(_transport.Options.StallTimeout - silence, _transport.Time)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (write.IsCompleted) break;
             silence = Progress.ReceiptAge ?? throw new TimeoutException();
         }

@@ -16,7 +16,7 @@ internal sealed class SocketReader(
 
     private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
 
-    private long _reportedAtMs;
+    private long _reportedAt;
     private bool _hasDelivered;
 
     /// <summary>Returns when the peer has closed the connection.</summary>
@@ -75,9 +75,9 @@ internal sealed class SocketReader(
     /// <summary>Akka's failure detector sees neither incomplete frames nor those of a lane. Its handshake must come first.</summary>
     private void ReportLife()
     {
-        var nowMs = Environment.TickCount64;
-        if (!_hasDelivered || nowMs - _reportedAtMs < transport.LifeReportMs) return;
-        _reportedAtMs = nowMs;
+        var now = transport.Time.GetTimestamp();
+        if (!_hasDelivered || transport.Time.GetElapsedTime(_reportedAt, now) < transport.LifeReportPeriod) return;
+        _reportedAt = now;
         listener.Notify(s_heartbeat);
     }
 }

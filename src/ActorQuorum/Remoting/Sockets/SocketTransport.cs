@@ -44,7 +44,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
         Lanes = PeerLanes.Enable(system, GetType());
         var pause = system.Settings.Config.GetTimeSpan("akka.remote.transport-failure-detector.acceptable-heartbeat-pause");
-        LifeReportMs = (long)pause.TotalMilliseconds / 8;
+        LifeReportPeriod = pause / 8;
+        Time = system.Settings.Setup.Get<LinkTimeSetup>() is { HasValue: true } clock ? clock.Value.Time : TimeProvider.System;
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
     }
 
@@ -55,7 +56,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     public PeerLanes Lanes { get; }
 
     /// <summary>How often a connection tells Akka's failure detector that bytes are arriving.</summary>
-    public long LifeReportMs { get; }
+    public TimeSpan LifeReportPeriod { get; }
+
+    public TimeProvider Time { get; }
 
     private static DescriptorAccount Descriptors => DescriptorAccount.Process;
 

@@ -48,3 +48,8 @@ internal sealed class ListeningSocketSetup(Socket socket) : Setup
     /// <summary>The transport takes ownership of this socket.</summary>
     public Socket Socket => socket;
 }
+
+internal sealed class LinkTimeSetup(TimeProvider time) : Setup
+{
+    public TimeProvider Time => time;
+}

@@ -4,6 +4,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 using Grpc.Core;
+using Microsoft.Extensions.Time.Testing;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Users;
 
@@ -15,14 +16,14 @@ public sealed class LoginTests
     [Fact]
     public async Task A_token_is_replaced_after_four_minutes_although_it_is_in_use()
     {
-        var time = new Clock();
+        var time = new FakeTimeProvider();
         var login = new Login("alice", "apple", time);
         var node = new Node();
         var tokens = new List<string?>();
         for (var minute = 0; minute < 6; minute++)
         {
             tokens.Add(await login.GetTokenAsync(node, CancellationToken.None));
-            time.Minutes++;
+            time.Advance(TimeSpan.FromMinutes(1));
         }
 
         tokens.ShouldBe(["1", "1", "1", "1", "2", "2"]);
@@ -50,7 +51,7 @@ public sealed class LoginTests
     }
 
     private static EtcdClient Connect(RealCluster cluster, string password) =>
-        new([cluster.Endpoints], TimeSpan.FromMinutes(1), new Login("root", password, new Clock()));
+        new([cluster.Endpoints], TimeSpan.FromMinutes(1), new Login("root", password, new FakeTimeProvider()));
 
     private static async Task EnableAuthAsync(EtcdClient etcd)
     {
@@ -80,14 +81,5 @@ public sealed class LoginTests
 
         public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
             Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException();
-    }
-
-    private sealed class Clock : TimeProvider
-    {
-        public long Minutes { get; set; }
-
-        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
-
-        public override long GetTimestamp() => Minutes * TimeSpan.TicksPerMinute;
     }
 }

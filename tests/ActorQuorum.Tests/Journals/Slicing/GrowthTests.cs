@@ -12,6 +12,7 @@ public sealed class GrowthTests
     private readonly ClustersRig _rig = new();
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task Adding_a_cluster_can_stop_before_each_request_while_a_writer_and_a_projection_go_on()
     {
         for (var (limit, hasEnded) = (0, false); !hasEnded; limit++)
