@@ -9,6 +9,7 @@ $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
 $seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|repeated writes|values healed|masterships)'
+$raftBugs = 'ElectionBugs|ReplicationBugs|MembershipBugs|ReadBugs|SnapshotBugs|StorageBugs|ControlTests'
 
 # Arguments such as seed=7 are the options of some proofs. With a number of seeds, the time of `pressure` has no default limit.
 $options = @{}
@@ -28,8 +29,10 @@ $pressed = $options['aq'] ?? "$runs/native/aq"
 # Each proof is the arguments of dotnet, and a pattern for the figures in its output.
 $proofs = [ordered]@{
     bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
+    raftbugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--filter', $raftBugs), '(Failed|Passed): +\d+'
     sweeps   = ('test', 'ActorQuorum.sln', '--no-build', '--filter', 'Length=long'), '(Failed|Passed): +\d+'
-    systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long'), '(Failed|Passed|Skipped): +\d+'
+    systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long|Length=medium'),
+        '(Failed|Passed|Skipped): +\d+'
     native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
     aot      = ('publish', 'samples/Shop', '-c', 'Release', '--use-current-runtime', '-p:Native=true', '-p:TrimmerSingleWarn=false',
@@ -59,7 +62,7 @@ $proofs = [ordered]@{
 }
 
 $names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
-if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -ne 'fresh' }) }
+if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs' }) }
 foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }
 }

@@ -54,5 +54,7 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: aq-${{ matrix.runtime }}
-          path: artifacts/${{ matrix.runtime }}/aq*
+          path: |
+            artifacts/${{ matrix.runtime }}/aq*
+            artifacts/${{ matrix.runtime }}/THIRD-PARTY-NOTICES.txt
           if-no-files-found: error

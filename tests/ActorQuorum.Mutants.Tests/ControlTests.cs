@@ -1,3 +1,5 @@
+using ActorQuorum.Mutants.Tests.Compilation;
+
 namespace ActorQuorum.Mutants.Tests;
 
 /// <summary>Verifies that mutants fail because of their bugs, and not because of how they are compiled.</summary>
@@ -23,6 +25,10 @@ public class ControlTests
         var edit = new Edit("src/ActorQuorum.Core/Raft/RaftCore.cs", "namespace ActorQuorum.", "namespace ActorQuorum.");
         new MutatedCluster(new("none", edit) { Nodes = 3, Seconds = 5 }).FindBug(seeds: 1).ShouldBeNull();
     }
+
+    [Fact]
+    public void Each_known_bug_still_fits_the_source() =>
+        MutantBuild.FindKnownBugs().Where(bug => !bug.Edits.IsEmpty).ShouldAllBe(bug => MutantBuild.Apply(bug).ToList().Count > 0);
 
     [Fact]
     public void An_edit_ignores_whitespace_between_tokens() =>

@@ -98,6 +98,9 @@ public sealed class QuorumLease : Lease
         try
         {
             if (release.IsCancellationRequested) return false;
+
+            // This can fail, so it comes before the lock is taken.
+            var gates = owner is null ? null : ActorGates.For(_system);
             var isAcquired = _decision is null
                 ? await AcquireLockAsync(release).AnyContext() is not null
                 : await DecideAsync(_decision, release).AnyContext();
@@ -105,7 +108,7 @@ public sealed class QuorumLease : Lease
             if (owner is not null)
             {
                 _messageGate = new(_heldLock!, owner, _time);
-                ActorGates.For(_system).Add(_messageGate.Owner.Path, _messageGate);
+                gates!.Add(_messageGate.Owner.Path, _messageGate);
             }
 
             (_onLost, _acquiredAt) = (onLost, _time.GetTimestamp());

@@ -59,6 +59,7 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
 
     private async Task RunBehindGateAsync(NodeRole role, CancellationToken leadershipToken)
     {
+        var gates = ActorGates.For(system);
         var gate = new LeadershipGate(node, role.Term, _key, time);
         while (!await IsMemberAsync(leadershipToken).AnyContext()
             || !await gate.ConfirmAsync(leadershipToken).AnyContext())
@@ -67,14 +68,14 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
         var path = ((ExtendedActorSystem)system).Guardian.Path / $"{name}-{role.Term}";
         using var stopped = CancellationTokenSource.CreateLinkedTokenSource(leadershipToken);
         var confirming = gate.KeepOpenAsync(stopped.Token);
-        ActorGates.For(system).Add(path, gate);
+        gates.Add(path, gate);
         try
         {
             await RunAsync(role, path.Name, leadershipToken).AnyContext();
         }
         finally
         {
-            ActorGates.For(system).Remove(path, gate);
+            gates.Remove(path, gate);
             await stopped.SignalAsync().AnyContext();
             await confirming.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }

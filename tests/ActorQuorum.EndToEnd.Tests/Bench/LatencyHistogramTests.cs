@@ -15,7 +15,7 @@ public sealed class LatencyHistogramTests
         Latencies.ToArbitrary(), Gen.Elements(0.5, 0.9, 0.99, 1.0).ToArbitrary(), (latencies, share) =>
         {
             var histogram = CreateHistogram(latencies);
-            var expected = latencies.Order().ElementAt(Math.Max(1, (int)((100 * share / 100 * latencies.Length) + 0.5)) - 1);
+            var expected = latencies.Order().ElementAt((int)Math.Ceiling(share * latencies.Length) - 1);
             var actual = histogram.Percentile(share);
             return actual >= expected && actual <= expected + (expected / 50);
         }));

@@ -13,6 +13,7 @@ public sealed class ClientScriptTests(EtcdPair servers) : IClassFixture<EtcdPair
     private const int LinesShown = 10;
 
     [SkippableTheory]
+    [Trait("Length", "medium")]
     [InlineData("keys")]
     [InlineData("leases")]
     [InlineData("locks")]

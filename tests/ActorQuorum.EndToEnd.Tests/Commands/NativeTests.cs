@@ -8,6 +8,7 @@ public sealed class NativeTests
     private static readonly HttpClient s_http = new(new SocketsHttpHandler { UseProxy = false });
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData("DOTNET_GCHeapHardLimit=0x10000000")]
     [InlineData("COMPlus_GCHeapHardLimit=10000000")]
     public async Task The_quota_follows_each_spelling_of_the_heap_limit(string variable)

@@ -69,6 +69,7 @@ public abstract class PageRunTests(ITestOutputHelper output)
         return steps;
     }
 
+    [Trait("Length", "medium")]
     public sealed class Start(ITestOutputHelper output) : PageRunTests(output)
     {
         [SkippableTheory]

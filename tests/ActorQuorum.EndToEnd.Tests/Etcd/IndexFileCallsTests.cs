@@ -22,6 +22,7 @@ public sealed class IndexFileCallsTests(ITestOutputHelper output)
     public static TheoryData<int> Seeds => MoveSeeds.All;
 
     [SkippableTheory]
+    [Trait("Length", "medium")]
     [MemberData(nameof(Seeds))]
     public async Task Answers_and_events_match_etcd_across_merges_and_restarts(int seed)
     {

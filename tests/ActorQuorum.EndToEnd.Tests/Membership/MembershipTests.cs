@@ -102,6 +102,7 @@ public sealed class MembershipTests
     }
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task Etcdctl_changes_members_too()
     {
         Skip.If(CliProcess.Find("etcdctl") is null, "etcdctl (Debian: etcd-client) is not installed.");

@@ -9,6 +9,7 @@ namespace ActorQuorum.EndToEnd.Tests.Packages;
 public sealed class AspireTests
 {
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task The_resource_describes_a_node_that_serves_at_its_connection_string(bool keepsData)

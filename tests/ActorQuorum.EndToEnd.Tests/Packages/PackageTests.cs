@@ -43,6 +43,7 @@ public sealed class PackageTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task The_partition_tests_pass_outside_the_repository()
     {
         await PackAsync(In("feed"));

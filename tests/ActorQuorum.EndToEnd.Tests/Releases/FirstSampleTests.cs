@@ -41,6 +41,7 @@ public sealed class FirstSampleTests(FirstSamples samples) : IClassFixture<First
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public Task A_worker_that_runs_on_the_leader_only() =>
         Programs.ShouldWorkOnTheLeaderOnlyAsync(samples.GetProgram("LeaderOnlyWorker"), @" works, term (\d+)");
 

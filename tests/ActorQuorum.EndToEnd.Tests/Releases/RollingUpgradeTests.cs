@@ -38,6 +38,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     public static TheoryData<string> OlderCommits => [.. Release.All.Skip(1).SkipLast(1).Select(release => release.Commit)];
 
     [Fact]
+    [Trait("Length", "medium")]
     public Task The_last_release_is_upgraded_under_writes_events_a_lock_and_a_watch() => UpgradeAsync(Release.Last);
 
     [Theory]

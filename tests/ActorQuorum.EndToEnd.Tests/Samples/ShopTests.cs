@@ -31,6 +31,7 @@ public sealed partial class ShopTests : IAsyncLifetime, IDisposable
     public void Dispose() => _http.Dispose();
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Three_replicas_become_six_and_three_while_the_leader_of_the_store_is_killed()
     {
         using var client = new QuorumClient(QuorumClientOptions.Parse(Connection));

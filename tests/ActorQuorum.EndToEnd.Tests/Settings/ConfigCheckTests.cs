@@ -10,6 +10,7 @@ public sealed class ConfigCheckTests
         """;
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData("akka.actor.provider = cluster", "akka.actor.provider must be remote")]
     [InlineData("akka.loggers = [\"Akka.Logger.Serilog.SerilogLoger, Akka.Logger.Serilog\"]", "akka.loggers names")]
     [InlineData("akka.actor.serialize-messages = maybe", "maybe")]

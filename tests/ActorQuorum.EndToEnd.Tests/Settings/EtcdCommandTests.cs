@@ -11,6 +11,7 @@ public sealed class EtcdCommandTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task Members_form_a_cluster_and_one_joins_with_the_variables_that_etcdctl_prints()
     {
         Skip.If(CliProcess.Find("etcdctl") is null, "etcdctl is not installed.");

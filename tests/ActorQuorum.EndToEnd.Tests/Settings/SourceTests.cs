@@ -15,6 +15,7 @@ public sealed class SourceTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_node_starts_from_variables_with_TLS_and_an_embedded_node_joins_it_from_JSON()
     {
         var certs = Path.Combine(_folder.Path, "certs");
@@ -63,6 +64,7 @@ public sealed class SourceTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Run_save_restore_and_recover_accept_appsettings_json()
     {
         var json = WriteAppSettings();

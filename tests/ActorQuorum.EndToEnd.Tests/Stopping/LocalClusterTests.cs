@@ -53,6 +53,7 @@ public sealed partial class LocalClusterTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_node_can_be_killed_and_started_again_and_q_stops_all_nodes()
     {
         await using var cluster = await StartAsync();

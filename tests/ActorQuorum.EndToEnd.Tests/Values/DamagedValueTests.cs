@@ -7,6 +7,7 @@ namespace ActorQuorum.EndToEnd.Tests.Values;
 public sealed class DamagedValueTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_member_serves_no_damaged_value_and_heals_from_the_others()
     {
         await using var cluster = new RealCluster(3, "actorquorum.storage { segment-size = 256KiB, cache-size = 0 }");

@@ -45,6 +45,7 @@ public sealed class ConfiguredVoteTests
     }
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task Nodes_without_a_certificate_cannot_join()
     {
         using var folder = new ScratchFolder();

@@ -68,6 +68,7 @@ public sealed class MastershipTests
     }
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-4")]
     [Trait("Row", "QC-5")]
     public async Task The_survivors_exit_with_code_4_when_two_of_four_nodes_are_killed()

@@ -21,7 +21,7 @@ internal sealed record MutantBuild(AssemblyLoadContext Context, int Number)
         return new(new MutantLoadContext([ProjectCompiler.ForProject(mutant.Project).Compile(Apply(mutant))]), Number: 0);
     }
 
-    private static IEnumerable<Mutant> FindKnownBugs()
+    public static IEnumerable<Mutant> FindKnownBugs()
     {
         const BindingFlags PrivateStatic = BindingFlags.NonPublic | BindingFlags.Static;
         return typeof(KnownBugs).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(KnownBugs))).SelectMany(type =>
@@ -43,7 +43,7 @@ internal sealed record MutantBuild(AssemblyLoadContext Context, int Number)
         }
     }
 
-    private static IEnumerable<(string Path, string Text)> Apply(Mutant mutant) => mutant.Edits.GroupBy(edit => edit.File).Select(file =>
+    public static IEnumerable<(string Path, string Text)> Apply(Mutant mutant) => mutant.Edits.GroupBy(edit => edit.File).Select(file =>
         (file.Key, file.Aggregate(ProjectCompiler.ForProject(mutant.Project).Read(file.Key), (text, edit) => edit.ApplyTo(text))));
 
     private static MutantLoadContext CompileShared() => new(

@@ -22,6 +22,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_operator_grows_a_journal_erases_an_id_from_all_files_and_accepts_a_restored_cluster()
     {
         await ImportAsync(Line("alice", 1, "kept"), Line("bob", 1, "top secret"));
@@ -60,6 +61,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_drill_restores_all_clusters_in_one_command_and_leaves_the_original_alone()
     {
         await using var firstCopy = new RealCluster(1);
@@ -82,6 +84,7 @@ public sealed class JournalClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_login_goes_only_where_the_operator_has_allowed_it_and_the_doctor_misses_members_in_the_map()
     {
         await ImportAsync(Line("bob", 1, "b"));

@@ -16,6 +16,7 @@ public sealed class JournalPurgeTests : IAsyncLifetime
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Only_root_can_begin_a_second_purge_at_once()
     {
         string[] setup =

@@ -10,6 +10,7 @@ public sealed class JournalTests(OneNode one) : IClassFixture<OneNode>
     private string Address => one.Cluster.Endpoints;
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_operator_lists_shows_follows_measures_and_exports_events_within_the_permissions()
     {
         const string Json = "{ \"n\":\n 12345678901234567890 }";

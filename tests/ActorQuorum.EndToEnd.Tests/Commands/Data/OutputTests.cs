@@ -11,6 +11,7 @@ public sealed partial class OutputTests(ThreeNodes three) : IClassFixture<ThreeN
     private readonly RealCluster _cluster = three.Cluster;
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Keys_are_printed_as_documented_in_every_format()
     {
         (await CliAsync("put", "greeting", "hello")).ShouldBe("OK");

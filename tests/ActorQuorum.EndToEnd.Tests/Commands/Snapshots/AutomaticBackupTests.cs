@@ -9,6 +9,7 @@ public sealed class AutomaticBackupTests : IDisposable
     public void Dispose() => _folder.Dispose();
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task The_copy_that_the_command_made_restores_a_cluster_that_lost_all_members()
     {
         Skip.If(OperatingSystem.IsWindows(), "The command is a shell script.");

@@ -23,6 +23,7 @@ public sealed class MirrorTests
     }
 
     [SkippableTheory]
+    [Trait("Length", "medium")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_mirror_follows_continues_after_a_kill_and_a_compaction_and_gives_up_the_target_at_the_end(bool isFromEtcd)

@@ -28,6 +28,7 @@ public sealed class MoveFromEtcdTests
     ];
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task Three_restored_members_answer_like_etcd_and_so_does_their_export()
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);

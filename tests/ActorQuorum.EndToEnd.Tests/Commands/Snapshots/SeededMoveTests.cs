@@ -12,6 +12,7 @@ public sealed class SeededMoveTests
     public static TheoryData<int> Seeds => MoveSeeds.All;
 
     [SkippableTheory]
+    [Trait("Length", "medium")]
     [MemberData(nameof(Seeds))]
     public async Task A_mirror_ends_with_the_keys_and_leases_of_its_source(int seed)
     {
@@ -45,6 +46,7 @@ public sealed class SeededMoveTests
     }
 
     [SkippableTheory]
+    [Trait("Length", "medium")]
     [MemberData(nameof(Seeds))]
     public async Task A_backup_an_export_and_an_import_of_that_have_the_store_of_the_original(int seed)
     {

@@ -10,6 +10,7 @@ public sealed class BenchTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private readonly RealCluster _cluster = three.Cluster;
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData("mixed", 100)]
     [InlineData("put", 300_000)]
     [InlineData("get", 300_000)]

@@ -6,6 +6,7 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
 public sealed class DoctorTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task One_endpoint_is_enough_to_find_a_full_store_and_a_stopped_member()
     {
         await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);

@@ -6,6 +6,7 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
 public sealed class SimulateTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task The_same_seed_gives_the_same_trace_hash_in_two_processes()
     {
         // An even seed also changes the members.
@@ -44,6 +45,7 @@ public sealed class SimulateTests
         new RunSettings(3, TimeSpan.FromSeconds(5), faults).CreateOptions(seed).Changes.ShouldBe(changesMembers);
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Membership_changes_are_simulated_on_request()
     {
         var run = await CliProcess.SucceedAsync(

@@ -31,6 +31,7 @@ public sealed class TlsTests(TlsTests.SecureCluster cluster) : IClassFixture<Tls
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Each_command_takes_the_options_of_etcdctl()
     {
         (await AqAsync("root", "put", "b", "2")).Output.ShouldBe("OK");

@@ -10,6 +10,7 @@ public sealed class UserTests(ThreeNodes three) : IClassFixture<ThreeNodes>
     private readonly RealCluster _cluster = three.Cluster;
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Users_have_their_permissions_on_every_node()
     {
         await AssertPrintsAsync("Authentication Status: false\nAuthRevision: 1", "auth", "status");
