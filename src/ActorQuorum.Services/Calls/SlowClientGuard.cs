@@ -91,6 +91,11 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
             Disconnect(call, stalled);
             return false;
         }
+        catch (InvalidOperationException) when (time.GetUtcNow().UtcDateTime >= call.Deadline)
+        {
+            // Grpc.AspNetCore has ended the response at its deadline.
+            return false;
+        }
     }
 
     /// <summary>Aborts the request without a status, which a stalled client would not read, and logs the reason.</summary>
