@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace ActorQuorum.Benchmarks.Harness;
 
-/// <summary>What a running process has used so far.</summary>
+/// <summary>The resources that a running process has used so far.</summary>
 internal static class ProcessUse
 {
     extension(ChildProcess child)

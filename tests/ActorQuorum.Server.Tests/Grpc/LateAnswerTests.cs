@@ -1,7 +1,6 @@
 using System.IO.Pipelines;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Http;
-using ActorQuorum.Tests.Common;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Logging.Abstractions;
