@@ -32,11 +32,14 @@ public sealed class AnswerMemoryTests
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count(wait => wait == SlowClientGuard.Timeout) == Answers, "the answers wait");
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("other"), Value = ByteString.CopyFrom(new byte[ValueBytes]) };
         (await rig.Client.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
+        // The stalled calls must run out of time before the read tries again, because the clock then stands still.
+        _time.Advance(ClientWaits.Grace * 3 / 4);
         var reading = rig.Client.SendAsync(ServerRig.Range, s_large);
         await Eventually.ShouldBeAsync(() => _time.Waiting.Contains(ClientWaits.Grace / 2), "the read waits for memory");
         stalled.Reset.ShouldBe(0);
 
-        _time.Advance(ClientWaits.Grace);
+        _time.Advance(ClientWaits.Grace / 4);
+        _time.Advance(ClientWaits.Grace / 4);
 
         (await reading.InTime()).Code.ShouldBe(0);
         await Eventually.ShouldBeAsync(() => stalled.Reset == 1, "one stalled call is ended");
