@@ -29,6 +29,7 @@ public sealed class ScheduleTests
     /// replicated without an entry from the leader's own term.
     /// </summary>
     [Fact]
+    [Trait("Length", "long")]
     public void A_cluster_that_starts_as_in_figure_8_keeps_all_guarantees() =>
         Check(
             () => CoreCluster.Of(

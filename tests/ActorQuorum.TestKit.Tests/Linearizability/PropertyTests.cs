@@ -13,6 +13,7 @@ public sealed class PropertyTests
     private static readonly RegisterModel Model = new();
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(12, 20, 3, 20)]
     [InlineData(150, 300, 3, 10)]
     [InlineData(300, 2000, 40, 5)]

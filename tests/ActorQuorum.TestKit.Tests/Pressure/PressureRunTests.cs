@@ -7,12 +7,15 @@ public sealed class PressureRunTests
     private const ulong MaxSweepSeeds = 60;
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_store_that_filled_its_disk_accepts_puts_after_the_delete() => Run(90, LoadKind.Fill);
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_end_of_a_large_lease_on_a_full_disk_stops_no_reads() => Run(37, LoadKind.LargeLease);
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_backlog_of_upkeep_costs_no_holder_its_lock() => Run(150, LoadKind.Overwrite, Hardship.SlowUpkeepDisk);
 
     [Fact]
@@ -20,12 +23,15 @@ public sealed class PressureRunTests
     public void Slow_merges_cost_no_holder_its_lock() => Run(168, LoadKind.Churn, Hardship.SlowMerges);
 
     [Fact]
+    [Trait("Length", "long")]
     public void Overwritten_long_keys_count_as_much_as_their_files_take() => Run(52, LoadKind.Overwrite);
 
     [Fact]
+    [Trait("Length", "long")]
     public void Values_leave_the_disk_although_the_tombstones_of_their_keys_have_no_room() => Run(6083, LoadKind.LargeLease);
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_member_without_room_for_its_next_snapshot_frees_its_garbage() => Run(6181, LoadKind.LargeLease, Hardship.SharedDisk);
 
     [Fact]

@@ -12,6 +12,7 @@ public sealed class RunRecorderTests
         new() { Seed = 4, Nodes = 3, Duration = TimeSpan.FromSeconds(5), Compacts = true, Snapshots = true, Changes = true, Leases = true };
 
     [Fact]
+    [Trait("Length", "long")]
     public void Recording_does_not_change_a_run()
     {
         var plain = new SimulationRun(s_options).Execute();
@@ -58,6 +59,7 @@ public sealed class RunRecorderTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_recorded_run_can_be_cancelled()
     {
         using var cancellation = new CancellationTokenSource();

@@ -56,6 +56,7 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_solo_node_gives_the_full_TTL_because_it_may_have_missed_a_keep_alive()
     {
         var cluster = StartWithLease();

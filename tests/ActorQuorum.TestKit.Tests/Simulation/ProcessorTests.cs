@@ -12,6 +12,7 @@ public sealed class ProcessorTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

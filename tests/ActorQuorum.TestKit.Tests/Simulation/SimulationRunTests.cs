@@ -7,6 +7,7 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 public sealed class SimulationRunTests
 {
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(7)]
@@ -15,6 +16,7 @@ public sealed class SimulationRunTests
             .Execute().Coverage.Commits.ShouldBeGreaterThan(0);
 
     [Fact]
+    [Trait("Length", "long")]
     public void Without_faults_almost_all_operations_succeed_under_one_leader()
     {
         var coverage = new SimulationRun(new() { Seed = 5, Faults = [], Duration = TimeSpan.FromSeconds(20) }).Execute().Coverage;
@@ -24,6 +26,7 @@ public sealed class SimulationRunTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_trace_when_runs_execute_in_parallel()
     {
         ulong Hash(ulong seed) => new SimulationRun(new() { Seed = seed, Duration = TimeSpan.FromSeconds(5) }).Execute().TraceHash;

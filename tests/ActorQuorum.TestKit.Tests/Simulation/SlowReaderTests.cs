@@ -27,6 +27,7 @@ public sealed class SlowReaderTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_run()
     {
         static ulong Hash() => new SimulationRun(new()

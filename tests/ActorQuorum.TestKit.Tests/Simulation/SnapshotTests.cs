@@ -143,6 +143,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_transfer_resumes_after_the_receiver_crashes()
     {
         var cluster = Cluster(seed: 6, rateBytes: 30_000);
@@ -163,6 +164,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_next_leader_continues_a_transfer()
     {
         var cluster = Cluster(seed: 10, rateBytes: 30_000);

@@ -28,6 +28,7 @@ public sealed class SlowLeaderTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(3, 250)]
     [InlineData(3, 600)]
     [InlineData(2, 250)]

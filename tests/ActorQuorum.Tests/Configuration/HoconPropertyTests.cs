@@ -61,6 +61,7 @@ public sealed class HoconPropertyTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_truncated_file_is_read_or_refused_with_a_line()
     {
         // Most of the file is comments, and all cuts inside a comment are alike.

@@ -70,6 +70,7 @@ public sealed class HoconSubstitutionTests
             .Message.ShouldContain("a chain of substitutions has more than 512 steps");
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData("a text of some length", "${a#}${a#}", "concatenated strings exceed")]
     [InlineData("[x]", "[${a#}, ${a#}]", "takes more than 1000000 steps")]
     public void Exponential_substitutions_are_an_error(string first, string next, string problem)

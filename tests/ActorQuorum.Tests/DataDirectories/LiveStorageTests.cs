@@ -49,6 +49,7 @@ public sealed class LiveStorageTests
 
     /// <summary>The machine crashes at each step of a run with snapshots, compactions and an installed snapshot.</summary>
     [Fact]
+    [Trait("Length", "long")]
     public void A_crash_at_any_step_loses_nothing_that_was_flushed()
     {
         var crashes = 0;

@@ -100,6 +100,7 @@ public sealed class OfflineNodeStoreTests
 
     /// <summary>The machine crashes at each step. Afterwards, either nothing or everything has changed.</summary>
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_crash_at_any_step_leaves_the_old_node_or_the_new_one(bool isReset)

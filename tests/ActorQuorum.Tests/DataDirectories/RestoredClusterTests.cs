@@ -42,6 +42,7 @@ public sealed class RestoredClusterTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_restore_that_is_interrupted_at_any_step_can_be_run_again()
     {
         var options = CreateOptions(s_names);

@@ -13,6 +13,7 @@ public sealed class DamageTests
     private static readonly string FirstSegment = LogRig.GetPath(1);
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_log_truncated_at_any_byte_keeps_the_complete_records_and_accepts_new_ones()
     {
         LogRig rig = LogRig.FourBatches();

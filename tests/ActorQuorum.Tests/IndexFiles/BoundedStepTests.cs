@@ -22,6 +22,7 @@ public sealed class BoundedStepTests
     private RunSet Layers => _rig.Store.View.Index.Older;
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(4000)]
     [InlineData(16_000)]
     public void A_merge_of_all_runs_fits_into_the_room_of_one_step(int keys)
@@ -90,6 +91,7 @@ public sealed class BoundedStepTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(false, 8000)]
     [InlineData(true, 4000)]
     public void A_huge_delete_and_its_snapshot_need_no_room_for_tombstones(bool isByLease, int deleted)
@@ -189,6 +191,7 @@ public sealed class BoundedStepTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(20)]
     [InlineData(KeyFileSummary.MaxBoundBytes + 8)]
     public void The_keys_that_outlive_a_large_lease_are_listed_in_one_pass_and_counted_in_less(int prefixBytes)
@@ -226,6 +229,7 @@ public sealed class BoundedStepTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_watch_of_a_quiet_key_does_not_read_the_history_of_the_others()
     {
         // Each run is one file, and its range includes the key.

@@ -98,6 +98,7 @@ public sealed class IndexRepairTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_range_comes_in_parts_if_each_other_member_lacks_some_of_it()
     {
         var rig = new DamagedCluster(seed: 1);
@@ -181,6 +182,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(3)]
     public void Members_that_have_all_lost_the_same_keys_say_so_and_promise_no_repair(int nodes)
@@ -199,6 +201,7 @@ public sealed class IndexRepairTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Damage_that_no_member_can_repair_does_not_hold_up_other_repairs()
     {
         var rig = new DamagedCluster(seed: 3);

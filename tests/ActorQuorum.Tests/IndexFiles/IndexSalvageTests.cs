@@ -14,6 +14,7 @@ namespace ActorQuorum.Tests.IndexFiles;
 public sealed class IndexSalvageTests
 {
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(2)]
     public void Each_key_keeps_its_newest_version_or_lies_in_a_named_range(int seed)

@@ -18,6 +18,7 @@ public sealed class IndexUpkeepTests
     private int _chunks;
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(false, 1, 18)]
     [InlineData(true, 30, 60)]
     public void A_member_gets_only_the_changes_that_it_lacks_unless_they_are_compacted(bool compacts, int minChunks, int maxChunks)

@@ -121,6 +121,7 @@ public sealed class JournalHistoryTests
     }
 
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(2, false)]
     [InlineData(42, true)]
     public void Many_events_end_the_history_early(int batches, bool isCompacted)

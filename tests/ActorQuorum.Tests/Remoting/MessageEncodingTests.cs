@@ -81,6 +81,7 @@ public class MessageEncodingTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Entries_and_requests_have_the_bytes_of_the_generated_classes_and_tolerate_unknown_fields()
     {
         var messages = Any.Where(message => message is Consensus(AppendEntries) or Forward or RequestBatch);
@@ -101,6 +102,7 @@ public class MessageEncodingTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Damaged_messages_are_decoded_or_refused()
     {
         var damaged =

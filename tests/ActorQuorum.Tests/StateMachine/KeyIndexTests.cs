@@ -15,6 +15,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Later_changes_do_not_affect_a_frozen_root()
     {
         var operation = Gen.Frequency(
@@ -182,6 +183,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_tree_that_grows_and_shrinks_repeatedly_finds_every_key()
     {
         var random = new Random(7);

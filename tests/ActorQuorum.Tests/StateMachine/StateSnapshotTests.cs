@@ -20,6 +20,7 @@ public sealed class StateSnapshotTests
         (1, LeaseTests.AnyCommand));
 
     [Fact]
+    [Trait("Length", "long")]
     public void A_restored_store_equals_the_original_and_later_commands_keep_them_equal()
     {
         var compacted = 0;

@@ -82,6 +82,7 @@ public sealed class DiskLimitTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public void Entries_for_a_member_that_is_down_do_not_fill_the_disk_of_the_leader()
     {
         _cluster.Restart(_follower);

@@ -86,6 +86,7 @@ public sealed class GiveUpTests
     }
 
     [TheoryThat(Needs.UnprotectedFiles)]
+    [Trait("Length", "long")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_write_that_a_running_member_has_applied_is_kept_or_discarded_everywhere(bool isAppliedAfterTheSurvey)

@@ -7,6 +7,7 @@ namespace ActorQuorum.Voting.Tests.Simulations;
 public sealed class PastVotingSeedTests
 {
     [Theory]
+    [Trait("Length", "long")]
     [InlineData(133, 2, "the founder of a formation crashed, and another node founded the next one within its discovery window")]
     [InlineData(1725, 4, "some nodes did not count a lost member because they had newer messages from it")]
     [InlineData(285, 5, "a replaced member had claimed a higher epoch than its master, and ignored the master afterwards")]

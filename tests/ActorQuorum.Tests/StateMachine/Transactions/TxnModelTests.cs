@@ -13,6 +13,7 @@ namespace ActorQuorum.Tests.StateMachine.Transactions;
 public sealed class TxnModelTests
 {
     [Fact]
+    [Trait("Length", "long")]
     public void Transactions_give_the_same_answers_and_errors_as_in_the_model()
     {
         int executed = 0, refused = 0, queried = 0;
