@@ -2,6 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Client;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
+using ActorQuorum.TestKit.Pressure;
 using Google.Protobuf;
 using Grpc.Core;
 
@@ -11,6 +12,8 @@ namespace ActorQuorum.Chaos.Pressure;
 internal sealed class Bystander(DiskFiller filler, Violations violations) : IDisposable
 {
     private const int Keys = 1024;
+    private const int ListedKeys = 3;
+    private const int MaxSmallReadBytes = 256 << 10;
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(50);
 
@@ -24,6 +27,9 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
     public Latencies Ranges { get; } = new();
 
     public Latencies Deletes { get; } = new();
+
+    /// <summary>A larger read takes turns with the scans, and may be refused for its memory.</summary>
+    public static bool IsShortRangeSmall(LoadShape shape) => ListedKeys * (shape.KeyBytes + shape.ValueBytes) <= MaxSmallReadBytes;
 
     /// <summary>Stores the keys to delete. Later, puts may be refused.</summary>
     public async Task PrepareAsync(CancellationToken stop)
@@ -50,7 +56,7 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
 
     /// <summary>Lists three keys of the load. The read is local, so it waits for nothing but other reads.</summary>
     public Task ListAsync(CancellationToken stop) =>
-        RepeatAsync(_ => Scanner.CreateRequest(limit: 3), Ranges, "short ranges are answered", isExcused: _ => false, stop);
+        RepeatAsync(_ => Scanner.CreateRequest(ListedKeys), Ranges, "short ranges are answered", isExcused: _ => false, stop);
 
     public void CheckWaits()
     {

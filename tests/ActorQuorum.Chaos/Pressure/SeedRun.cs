@@ -77,7 +77,7 @@ internal sealed class SeedRun : IDisposable
         service.Start(stop => Bystander.HoldLockAsync(acquired, stop));
         await acquired.Task.WaitAsync(_checks.GetPatience(), _violations.Any);
         service.Start(Bystander.GetAsync);
-        service.Start(Bystander.ListAsync);
+        if (Bystander.IsShortRangeSmall(_plan.Shape)) service.Start(Bystander.ListAsync);
         service.Start(Bystander.DeleteAsync);
         foreach (var writer in _writers) service.Start(writer.RenewAsync);
 

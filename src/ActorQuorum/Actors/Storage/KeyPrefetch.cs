@@ -13,6 +13,12 @@ internal sealed class KeyPrefetch(Replica node)
     private const int MaxFetchedEntries = 256;
     private const int MaxFetchedKeys = 1024;
 
+    /// <summary>
+    /// A transaction needs one job for all its puts. Searching more keys twice costs more than that job, so a member that is behind would
+    /// apply more slowly than its leader, and fall further behind.
+    /// </summary>
+    private const int MaxTxnPuts = 8;
+
     private long _fetchedIndex;
 
     /// <summary>Extends the worker's job: it also caches the predecessors of the next puts, which then need no job.</summary>
@@ -25,7 +31,8 @@ internal sealed class KeyPrefetch(Replica node)
         return work + (() => Fetch(index, next));
     }
 
-    private static List<ReadOnlyMemory<byte>> FindPuts(Entry entry)
+    /// <summary>Returns the puts of an entry whose keys are worth searching in advance.</summary>
+    public static List<ReadOnlyMemory<byte>> FindPuts(Entry entry)
     {
         if (entry.Kind != EntryKind.Command || !Command.TryDecode(entry.Payload, out var kind, out var request)) return [];
         if (kind == CommandKind.Put) return [request];
@@ -33,9 +40,9 @@ internal sealed class KeyPrefetch(Replica node)
         foreach (var command in new PutBatch(kind == CommandKind.PutBatch ? request : default))
             if (PutBatch.TryRead(command, out var put))
                 puts.Add(put.Request);
-        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null) return puts;
+        if (kind != CommandKind.Txn || TxnFields.Parse(request, out var txn) is not null || txn.MaxPuts > MaxTxnPuts) return puts;
         foreach (var operation in txn.Body.Success)
-            if (operation.Kind == TxnOperationKind.Put && puts.Count < MaxFetchedKeys)
+            if (operation.Kind == TxnOperationKind.Put)
                 puts.Add(operation.Request);
         return puts;
     }

@@ -1,0 +1,21 @@
+using ActorQuorum.Actors.Storage;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Tests.StateMachine.Transactions;
+
+namespace ActorQuorum.Tests.IndexFiles;
+
+public sealed class KeyPrefetchTests
+{
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(8, 8)]
+    [InlineData(9, 0)]
+    [InlineData(128, 0)]
+    public void A_member_that_is_behind_searches_only_the_keys_of_small_transactions_twice(int puts, int fetched)
+    {
+        var txn = Txns.Do([.. Enumerable.Range(0, puts).Select(number => Txns.Put($"key{number}"))]);
+
+        KeyPrefetch.FindPuts(new Entry(1, 1, EntryKind.Command, Command.Encode(CommandKind.Txn, txn))).Count.ShouldBe(fetched);
+    }
+}
