@@ -29,12 +29,15 @@ internal static class ClusterErrors
 
     public static QuorumException Hole(IEnumerable<JournalPart> suspects, long from, long to) => new(
         QuorumError.Refused,
-        $"cluster {string.Join(" or ", suspects.Select(part => $"'{part.Name}'"))} lacks the events {from} to {to}, which later ones "
+        $"cluster {List(suspects)} lacks the events {from} to {to}, which later ones "
         + "build on. It was restored, or an erasure did not finish. Erase the id, and import the events that it should have");
 
-    public static QuorumException LostReplacement(JournalPart restored, JournalPart former) => Refuse(
-        restored, $"was restored to a time before this id deleted its old events or snapshots in cluster '{former.Name}'. "
+    public static QuorumException LostReplacement(IEnumerable<JournalPart> suspects, JournalPart former) => new(
+        QuorumError.Refused,
+        $"cluster {List(suspects)} was restored to a time before this id deleted its old events or snapshots in cluster '{former.Name}'. "
         + "Their replacement is lost. Erase the id, and import the events that it should have");
+
+    private static string List(IEnumerable<JournalPart> suspects) => string.Join(" or ", suspects.Select(part => $"'{part.Name}'"));
 
     private static string Accept(JournalPart part) =>
         $"`aq journal accept {part.Name}{(part.Keys.Prefix == PersistenceKeys.DefaultPrefix ? "" : $" --key-prefix {part.Keys.Prefix}")}`";

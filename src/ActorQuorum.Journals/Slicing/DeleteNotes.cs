@@ -33,7 +33,7 @@ internal static class DeleteNotes
             if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
             var later = view.Parts[(int)cluster];
             var (own, _) = await new StoreReader(later.Urgent).GetAsync(key, cancellationToken).AnyContext();
-            if ((own?.ModRevision ?? 0) < revision) return ClusterErrors.LostReplacement(later, former);
+            if ((own?.ModRevision ?? 0) < revision) return ClusterErrors.LostReplacement([later], former);
         }
 
         return null;

@@ -37,7 +37,9 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
             }
             else if (record.NeedsSnapshot && record.DeletedTo >= Math.Max(from, place.Record.DeletedTo + 1) && chain.Problem is null)
             {
-                chain = chain with { LostTo = record.DeletedTo, Problem = ClusterErrors.LostReplacement(place.Part, part) };
+                // Each later cluster that has owned the id could have had the replacement.
+                var suspects = view.GetChain(id).TakeWhile(next => next != part);
+                chain = chain with { LostTo = record.DeletedTo, Problem = ClusterErrors.LostReplacement(suspects, part) };
             }
         }
 

@@ -136,6 +136,20 @@ public sealed class WrongClusterTests : IAsyncLifetime
         (await _rig.Start().RecoverAsync(s_id, from: 3)).ShouldBe([3]);
     }
 
+    [Fact]
+    public async Task A_lost_replacement_names_each_cluster_that_could_have_had_it()
+    {
+        await _rig.AddAsync("c", relieves: "b");
+        var backup = _rig["c"].Restore(clusterId: 88);
+        await _running.WriteAsync(s_id, 4);
+        await _running.DeleteAsync(s_id, 2);
+
+        _rig["c"] = backup;
+        await _rig.AcceptAsync("c");
+
+        (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'c' or 'b' was restored to a time before this id deleted");
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
