@@ -1,7 +1,9 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using ActorQuorum.Etcd;
+using ActorQuorum.Fuzz.Tests.Targets;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Watches;
@@ -40,6 +42,13 @@ public sealed class FoundBugTests
 
         Should.Throw<MalformedMessageException>(() => MessageEncoding.Decode("BA", default, ballot)).Message.ShouldContain("fields");
     }
+
+    [Theory]
+    [InlineData("01 FFFFFFFFFFFFFFFF7F 07 00 00")]
+    [InlineData("01 02 00 01 0261 02 02 FFFFFFFFFFFFFFFF7F 00 00 00")]
+    public void A_state_whose_revision_or_version_would_overflow_is_refused(string state) =>
+        Should.Throw<SnapshotDamagedException>(() => StoreTargets.State.Decode(Convert.FromHexString(state.Replace(" ", ""))))
+            .Message.ShouldContain($"{long.MaxValue}");
 
     private sealed class Segment : ReadOnlySequenceSegment<byte>
     {

@@ -153,7 +153,10 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             ? KeyVersion.Restored(key, revision, createRevision, version, reference, lease)
             : KeyVersion.Restored(key, revision, createRevision, version, source.ReadBytes(length, "a value"), lease);
         var isTombstone = version == 0;
-        if (isTombstone ? createRevision != 0 || lease != 0 || length > 0 : createRevision == 0 || createRevision > revision)
+        var isDamaged = isTombstone
+            ? createRevision != 0 || lease != 0 || length > 0
+            : createRevision == 0 || createRevision > revision || version > StateHead.MaxCounter;
+        if (isDamaged)
         {
             throw source.Damaged(
                 $"a version of revision {revision} has create revision {createRevision}, version {version} and {length} bytes");

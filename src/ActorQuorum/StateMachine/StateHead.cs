@@ -42,6 +42,9 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
     public const byte NewestFormat = FormatWithLayers;
 
+    /// <summary>A higher revision or version is damage, because the next writes would make it overflow.</summary>
+    public const long MaxCounter = long.MaxValue - int.MaxValue;
+
     public bool HasFileList { get; init; }
 
     public bool HasLayers => HasFileList && Level >= FeatureLevel.BoundedSteps;
@@ -80,7 +83,7 @@ internal readonly record struct StateHead(byte Format, int Level, long Revision,
             throw source.Damaged($"the state has format {first}, which feature level {level} does not have");
 
         var (revision, compacted, live) = (source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
-        if (revision < 1 || compacted > revision || live > int.MaxValue)
+        if (revision is < 1 or > MaxCounter || compacted > revision || live > int.MaxValue)
             throw source.Damaged($"revision {revision}, compacted {compacted} and {live} keys are inconsistent");
         if (journals != default && (level < FeatureLevel.Appends || Math.Max(journals.Compacted, journals.LastChange) > revision))
             throw source.Damaged($"the history of its journals does not fit revision {revision} at feature level {level}");

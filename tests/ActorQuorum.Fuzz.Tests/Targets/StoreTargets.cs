@@ -99,7 +99,12 @@ internal static class StoreTargets
         store.Apply(100, Command.Encode(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8("a") }, Caller.Process));
         SerializeState(store);
     })
-    { ExpectedExceptions = [typeof(SnapshotDamagedException), typeof(NewerFormatException)] };
+    {
+        ExpectedExceptions = [typeof(SnapshotDamagedException), typeof(NewerFormatException)],
+
+        // Sorting the history takes up to four tables of 256 KiB, even for two versions.
+        FixedBytes = (1 << 20) + (64 << 10),
+    };
 
     /// <summary>Returns a store with keys, a deleted key, older versions, a lease and optionally users.</summary>
     public static KeyValueStore NewStore(bool withUsers)
