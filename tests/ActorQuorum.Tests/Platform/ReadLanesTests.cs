@@ -29,6 +29,27 @@ public sealed class ReadLanesTests : IDisposable
     }
 
     [Fact]
+    public async Task Only_long_reads_give_way_and_they_continue_when_the_way_is_free()
+    {
+        var lanes = new ReadLanes(_time, longSlots: 1) { MaxPause = Timeout.InfiniteTimeSpan, GivesWay = true };
+        Thread? reader = null;
+        bool Read(long steps)
+        {
+            Volatile.Write(ref reader, Thread.CurrentThread);
+            ReadMeter.Spend(steps);
+            return lanes.GivesWay;
+        }
+
+        (await lanes.RunAsync(() => Read(ReadLanes.ShortSteps), default).InTime()).ShouldBeTrue();
+        reader = null;
+        var scan = lanes.RunAsync(() => Read(LongSteps), default);
+        SpinWait.SpinUntil(() => Volatile.Read(ref reader)?.ThreadState.HasFlag(ThreadState.WaitSleepJoin) == true || scan.IsCompleted);
+        lanes.GivesWay = false;
+
+        (await scan.InTime()).ShouldBeFalse();
+    }
+
+    [Fact]
     public async Task A_client_waits_for_one_read_of_each_other_client()
     {
         var blocker = BlockAsync(announcedSteps: LongSteps);

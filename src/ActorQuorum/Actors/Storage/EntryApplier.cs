@@ -29,9 +29,12 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// <summary>After each slice, the next changes copy the index nodes again. So a node replays its log in longer slices.</summary>
     private static readonly TimeSpan s_replaySliceTime = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>Long reads give way while committed entries have waited longer.</summary>
+    private static readonly TimeSpan s_maxLag = TimeSpan.FromMilliseconds(100);
+
     private readonly KeyValueStore _store = node.Store;
     private readonly long _session = (long)node.Seed;
-    private readonly Queue<ImmutableArray<Entry>> _toApply = new();
+    private readonly Queue<(ImmutableArray<Entry> Entries, TimeSpan AddedAt)> _toApply = new();
     private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
     private readonly ApplyBrake _brake = new(context, node, snapshots);
     private readonly KeyPrefetch _prefetch = new(node);
@@ -62,6 +65,8 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// <summary>Only a sole member refuses a command by itself, and no other member can disagree with its snapshot.</summary>
     public bool AllowsSnapshot => _giveUps.AllowsSnapshot || _refusedIndex > 0;
 
+    private IEnumerable<Entry> Waiting => _toApply.SelectMany(added => added.Entries);
+
     private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
         || _store.Values?.New.IsFull == true || _giveUps.Holds(_appliedIndex);
 
@@ -73,7 +78,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
 
     public void Add(ImmutableArray<Entry> entries)
     {
-        _toApply.Enqueue(entries);
+        _toApply.Enqueue((entries, context.Now));
         if (_toApply.Count == 1 || _isPaced) Continue();
     }
 
@@ -87,7 +92,16 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         }
 
         _isPaced = _toApply.Count > 0 && _store.Current.IsIndexAtRest && _brake.MustWait;
-        if (_toApply.Count == 0 || _isWorkerBusy || _isPaced || MustWait) return;
+        if (_toApply.Count > 0 && !_isWorkerBusy && !_isPaced && !MustWait) ApplyAndReport();
+        ShowLag();
+    }
+
+    /// <summary>A damaged value can block the applying for long, and pausing the reads would not help.</summary>
+    private void ShowLag() => _store.Watches.Reader.Lanes?.GivesWay =
+        _healing is null && _toApply.TryPeek(out var oldest) && context.Now - oldest.AddedAt > s_maxLag;
+
+    private void ApplyAndReport()
+    {
         ApplySlice();
         _brake.OnSliceApplied();
         if (_store.Current.BlockingValue is { } damaged) SetBlocking(damaged);
@@ -110,7 +124,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         _isWorkerBusy = true;
         _worker ??= context.StartDisk("worker");
         var done = new BackgroundWorkDone(context.Now);
-        background = _prefetch.AddFetching(background, _toApply.SelectMany(entries => entries));
+        background = _prefetch.AddFetching(background, Waiting);
         _worker.Run(background, static () => { }, () => context.Storage.Tell(done));
     }
 
@@ -135,14 +149,15 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && node.IsIndexDamaged))
         {
             install.Restore.Install();
-            ImmutableArray<Entry> later = [.. _toApply.SelectMany(entries => entries).Where(entry => entry.Index > metadata.Index)];
+            ImmutableArray<Entry> later = [.. Waiting.Where(entry => entry.Index > metadata.Index)];
             _toApply.Clear();
-            if (!later.IsEmpty) _toApply.Enqueue(later);
+            if (!later.IsEmpty) _toApply.Enqueue((later, context.Now));
             (_nextEntryOffset, _isCommandUnfinished, _isRefusingAlone, _hasSkippedEntries) = (0, false, false, true);
             (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
             _giveUps.OnInstalled();
             SetBlocking(null);
             Publish();
+            ShowLag();
             snapshots.Restart(metadata);
         }
 
@@ -236,9 +251,9 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         var (startedAt, firstIndex, answerBytes) = (context.Now, _appliedIndex, 0L);
         var sliceTime = _appliedIndex < node.Storage.RecoveredIndex ? s_replaySliceTime : s_sliceTime;
-        while (_toApply.TryPeek(out var entries) && TryApply(entries[_nextEntryOffset], ref answerBytes))
+        while (_toApply.TryPeek(out var next) && TryApply(next.Entries[_nextEntryOffset], ref answerBytes))
         {
-            if (++_nextEntryOffset == entries.Length)
+            if (++_nextEntryOffset == next.Entries.Length)
             {
                 _nextEntryOffset = 0;
                 _toApply.Dequeue();

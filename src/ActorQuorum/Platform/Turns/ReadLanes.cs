@@ -35,6 +35,8 @@ internal sealed class ReadLanes
     private readonly TimeProvider _time;
     private readonly Turnstile[] _lanes;
     private readonly ReaderThreads _threads;
+    private readonly object _wayGate = new();
+    private volatile bool _givesWay;
 
     /// <param name="time">The node's clock.</param>
     /// <param name="longSlots">The number of threads in each lane but the first.</param>
@@ -47,6 +49,26 @@ internal sealed class ReadLanes
 
     /// <summary>One processor is left for other work. There are at least two threads, so that one very long read blocks no lane.</summary>
     public static int DefaultLongSlots => Math.Max(2, Environment.ProcessorCount - 1);
+
+    /// <summary>The longest pause after each <see cref="ShortSteps"/> of a read that gives way.</summary>
+    public TimeSpan MaxPause { get; init; } = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>
+    /// Whether long reads pause. Their threads outnumber the one that applies entries, and each linearizable read waits for that one.
+    /// </summary>
+    public bool GivesWay
+    {
+        get => _givesWay;
+        set
+        {
+            if (value == _givesWay) return;
+            lock (_wayGate)
+            {
+                _givesWay = value;
+                Monitor.PulseAll(_wayGate);
+            }
+        }
+    }
 
     /// <summary>Runs a read, which must tolerate a new start.</summary>
     /// <exception cref="TimeoutException">A lane had no room within <see cref="ReadTurn.MaxWait"/>.</exception>
@@ -86,6 +108,13 @@ internal sealed class ReadLanes
 
     private static int FindLane(long steps) => Array.FindIndex(s_limits, limit => steps <= limit);
 
+    private void GiveWay()
+    {
+        lock (_wayGate)
+            if (_givesWay)
+                Monitor.Wait(_wayGate, MaxPause);
+    }
+
     /// <summary>One attempt at a read. It holds a slot of its lane, and returns it when it ends.</summary>
     private sealed class Run(ReadLanes owner, int firstLane, CancellationToken cancellationToken)
     {
@@ -116,6 +145,7 @@ internal sealed class ReadLanes
                 Lane = larger;
             }
 
+            if (steps > ShortSteps) owner.GiveWay();
             return Math.Min(s_limits[Lane], steps + ShortSteps);
         }
     }
