@@ -29,7 +29,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// <summary>After each slice, the next changes copy the index nodes again. So a node replays its log in longer slices.</summary>
     private static readonly TimeSpan s_replaySliceTime = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Long reads give way while committed entries have waited longer.</summary>
+    /// <summary>Long reads pause while a committed entry has waited for more than this time.</summary>
     private static readonly TimeSpan s_maxLag = TimeSpan.FromMilliseconds(100);
 
     private readonly KeyValueStore _store = node.Store;
@@ -96,7 +96,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         ShowLag();
     }
 
-    /// <summary>A damaged value can block the applying for long, and pausing the reads would not help.</summary>
+    /// <summary>Pauses long reads while entries are late. It does not if a damaged value is the cause.</summary>
     private void ShowLag() => _store.Watches.Reader.Lanes?.GivesWay =
         _healing is null && _toApply.TryPeek(out var oldest) && context.Now - oldest.AddedAt > s_maxLag;
 

@@ -14,8 +14,8 @@ internal sealed class KeyPrefetch(Replica node)
     private const int MaxFetchedKeys = 1024;
 
     /// <summary>
-    /// A transaction needs one job for all its puts. Searching more keys twice costs more than that job, so a member that is behind would
-    /// apply more slowly than its leader, and fall further behind.
+    /// Reading ahead saves one worker job, but searches each key twice. For a larger transaction, that costs more than it saves. A member
+    /// that is behind would then fall further behind.
     /// </summary>
     private const int MaxTxnPuts = 8;
 
