@@ -51,8 +51,9 @@ public sealed class ClientScriptTests(EtcdPair servers) : IClassFixture<EtcdPair
         var matchingLines = theirs.Zip(ours).TakeWhile(pair => pair.First == pair.Second).Count();
         if (matchingLines < Math.Max(theirs.Length, ours.Length))
             Assert.Fail(
-                $"{script}: from line {matchingLines + 1} on, etcd's output is\n{Rest(theirs, matchingLines)}\n"
-                + $"and ours is\n{Rest(ours, matchingLines)}\n\nFull output: {outputs[1]}");
+                $"With etcd: {outputs[0]}\n\nWith ActorQuorum: {outputs[1]}\n\n"
+                + $"{script}: from line {matchingLines + 1} on, etcd's output is\n{Rest(theirs, matchingLines)}\n"
+                + $"and ours is\n{Rest(ours, matchingLines)}");
 
         async Task<CliProcess> RunAsync(string endpoint)
         {

@@ -2,15 +2,21 @@
 
 members() { ctl member list | sed -E "s/^[0-9a-f]+, (un)?started, [^,]*, [^,]*, [^,]*,/\1started,/" | sort; }
 
+# etcd 3.4 drops a change of members that follows another too closely. A write in between prevents that.
+change() {
+  ctl put m/between 1 >/dev/null
+  run member "$@"
+}
+
 members
-run member add learner --learner --peer-urls=http://127.0.0.1:1 | grep -v ETCD_
+change add learner --learner --peer-urls=http://127.0.0.1:1 | grep -v ETCD_
 members
 learner=$(ctl member list | grep unstarted | cut -d, -f1)
-run member promote "$learner"
-run member update "$learner" --peer-urls=http://127.0.0.1:2
+change promote "$learner"
+change update "$learner" --peer-urls=http://127.0.0.1:2
 ctl member list | grep -c http://127.0.0.1:2,
-run member remove "$learner"
+change remove "$learner"
 members
-run member remove 1234
-run member promote 1234
-run member add again --peer-urls="$(ctl member list | cut -d, -f4 | tr -d ' ')" | grep -v '^\$'
+change remove 1234
+change promote 1234
+change add again --peer-urls="$(ctl member list | cut -d, -f4 | tr -d ' ')" | grep -v '^\$'

@@ -100,5 +100,9 @@ print(list(client.list_alarms()), client.put("p/full", "1").header.revision > re
 backup = io.BytesIO()
 client.snapshot(backup)
 print(len(backup.getvalue()) > 0)
-print(failure(client.remove_member, 1), failure(client.update_member, 1, ["http://127.0.0.1:1"]))
+print(failure(client.remove_member, 1))
+
+# etcd 3.4 answers a change of members before its Raft counts it as applied, and drops the next change until then. A write waits for that.
+client.put("p/between", "1")
+print(failure(client.update_member, 1, ["http://127.0.0.1:1"]))
 client.close()
