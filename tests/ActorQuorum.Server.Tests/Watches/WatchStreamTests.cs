@@ -1,8 +1,5 @@
-using System.Buffers;
-using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Text;
-using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
@@ -13,7 +10,6 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Watches;
 using Google.Protobuf;
-using Grpc.Core;
 
 namespace ActorQuorum.Server.Tests.Watches;
 
@@ -23,12 +19,12 @@ public sealed class WatchStreamTests : IDisposable
     private readonly KeyValueStore _store = new();
     private readonly FakeNode _node = new();
     private readonly ManualTime _time = new();
-    private readonly Client _client = new();
+    private readonly FakeWatchClient _client = new();
     private readonly CancellationTokenSource _cancellation = new();
     private readonly MemoryBudget _memory = new(limitBytes: 1 << 20);
     private readonly MemoryBudget _watchMemory = new(limitBytes: 2200);
     private readonly MemoryBudget _spare = new(limitBytes: 1 << 20);
-    private readonly Body _body = new();
+    private readonly FakeResponseBody _body = new();
     private readonly EventEncoder _events = new();
     private readonly WatchServiceOptions _options;
     private readonly SharedBatches _batches;
@@ -407,67 +403,5 @@ public sealed class WatchStreamTests : IDisposable
     {
         GC.Collect();
         return !version.TryGetTarget(out _);
-    }
-
-    /// <summary>A response body. In slow mode, each flush blocks until the test calls <see cref="Read"/>.</summary>
-    private sealed class Body : PipeWriter
-    {
-        private TaskCompletionSource<FlushResult>? _reading;
-        private int _flushes;
-
-        /// <summary>The events that were written after their response's head.</summary>
-        public ArrayBufferWriter<byte> Written { get; } = new();
-
-        public bool IsSlow { get; set; }
-
-        public int Flushes => Volatile.Read(ref _flushes);
-
-        public void Read() => Interlocked.Exchange(ref _reading, null)!.SetResult(default);
-
-        public override void Advance(int bytes) => Written.Advance(bytes);
-
-        public override Memory<byte> GetMemory(int sizeHint = 0) => Written.GetMemory(sizeHint);
-
-        public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
-
-        public override void CancelPendingFlush() => throw new NotSupportedException();
-
-        public override void Complete(Exception? exception = null) => throw new NotSupportedException();
-
-        public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
-        {
-            var reading = IsSlow ? _reading = new(TaskCreationOptions.RunContinuationsAsynchronously) : null;
-            Interlocked.Increment(ref _flushes);
-            return reading is null ? default : new(reading.Task);
-        }
-    }
-
-    private sealed class Client : IServerStreamWriter<WatchAnswer>
-    {
-        private readonly Channel<WatchAnswer> _answers = Channel.CreateUnbounded<WatchAnswer>();
-        private volatile TaskCompletionSource? _blocked;
-
-        public bool IsBlocked
-        {
-            set
-            {
-                if (value) _blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                else Interlocked.Exchange(ref _blocked, null)?.SetResult();
-            }
-        }
-
-        public int Waiting => _answers.Reader.Count;
-
-        public WriteOptions? WriteOptions { get; set; }
-
-        public Task WriteAsync(WatchAnswer message)
-        {
-            // Read the field first, because the test may block the next write as soon as it receives this message.
-            var blocked = _blocked;
-            _answers.Writer.TryWrite(message);
-            return blocked?.Task ?? Task.CompletedTask;
-        }
-
-        public Task<WatchAnswer> NextAsync() => _answers.Reader.ReadAsync().AsTask().InTime();
     }
 }

@@ -1,0 +1,48 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Remoting.Messages;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>The state of a snapshot that a leader sends to this node.</summary>
+internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, string path, TimeSpan now)
+{
+    public MemberId From { get; set; } = from;
+
+    public SnapshotOffer Offer { get; set; } = offer;
+
+    public string Path { get; } = path;
+
+    public TransferFile? File { get; set; }
+
+    /// <inheritdoc cref="TransferRoom.MayDiscard"/>
+    public bool MayDiscard { get; set; }
+
+    public bool HasDiscarded { get; set; }
+
+    public bool HasRoom { get; set; }
+
+    public bool IsOpen { get; set; }
+
+    /// <summary>Whether all bytes have arrived. The snapshot may not be verified or installed yet.</summary>
+    public bool IsComplete { get; set; }
+
+    /// <summary>The offset of the next expected chunk.</summary>
+    public long NextOffset { get; set; }
+
+    /// <summary>All bytes before this offset are in the file.</summary>
+    public long WrittenBytes { get; set; }
+
+    public long UnflushedBytes { get; set; }
+
+    public TimeSpan LastHeard { get; set; } = now;
+
+    public bool IsDiskFull { get; set; }
+
+    public string? Damage { get; set; }
+
+    /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>
+    public string? Refusal { get; set; }
+
+    /// <summary>The verified snapshot.</summary>
+    public ReceivedSnapshot? Received { get; set; }
+}
