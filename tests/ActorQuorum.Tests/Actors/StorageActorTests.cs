@@ -143,6 +143,23 @@ public sealed class StorageActorTests
     }
 
     [Theory]
+    [InlineData(100, false)]
+    [InlineData(101, true)]
+    public void Long_reads_give_way_only_while_an_entry_is_late(int milliseconds, bool givesWay)
+    {
+        _store.Watches.Reader = new(null, _clock, TimeSpan.Zero);
+        var lanes = _store.Watches.Reader.Lanes!;
+        Apply(Put(1), ExpensiveTxn(2));
+
+        _clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
+        _rig.Tell(_rig.Context.Storage, ApplyMore.Instance);
+        lanes.GivesWay.ShouldBe(givesWay);
+
+        _rig.Advance(TimeSpan.FromSeconds(1));
+        (State.AppliedIndex, lanes.GivesWay).ShouldBe((2, false));
+    }
+
+    [Theory]
     [InlineData(0, 0)]
     [InlineData(3, 1)]
     public void A_snapshot_is_taken_after_transactions_that_would_slow_down_a_restart(int seconds, int snapshots)
