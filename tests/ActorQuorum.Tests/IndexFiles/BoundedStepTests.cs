@@ -216,6 +216,23 @@ public sealed class BoundedStepTests
     }
 
     [Fact]
+    public void A_large_delete_reads_its_keys_once_and_none_of_an_earlier_delete()
+    {
+        _rig = IndexRig.Create(memoryBytes: 2 << 20, segmentBytes: 16 << 20);
+        var passBytes = 0L;
+        for (var round = 0; round < 3; round++)
+        {
+            for (var i = 0; i < 2000; i++) _rig.Apply(StoredText.Put(Key(i), "v"));
+            _rig.Flush();
+            if (round == 0) passBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(2000));
+
+            _rig.CountReadBytes(() => _rig.Apply(DeleteRange("key", "kez"))).ShouldBeLessThan(passBytes * 3 / 2, $"round {round}");
+
+            _rig.Store.View.Index.Live.ShouldBe(0);
+        }
+    }
+
+    [Fact]
     public void A_step_reads_little_of_a_delete_whose_keys_share_a_long_prefix()
     {
         var prefix = new string('p', 2 * KeyFileSummary.MaxBoundBytes);

@@ -83,7 +83,7 @@ internal interface IKeyIndex : IKeyReader
     void Delete(KeyVersion current, long revision);
 
     /// <summary>Deletes all keys of a range in constant room, if they are many. Otherwise it returns false, and changes nothing.</summary>
-    bool TryRemove(KeyInterval interval, long revision);
+    bool TryRemove(KeyInterval interval, int count, long revision);
 
     /// <summary>Returns a view that no edit changes. Any thread can read it. No revision may be in progress.</summary>
     IKeyReader Freeze();

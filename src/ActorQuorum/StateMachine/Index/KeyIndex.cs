@@ -209,10 +209,11 @@ internal sealed class KeyIndex : IKeyIndex
     public void Delete(KeyVersion current, long revision) =>
         Apply(new(current.Key, revision, _edition, Older) { IsDelete = true, Previous = current });
 
-    public bool TryRemove(KeyInterval interval, long revision) => !interval.IsSingle && TryRemove(KeyRange.Of(interval), null, revision);
+    public bool TryRemove(KeyInterval interval, int count, long revision) =>
+        !interval.IsSingle && TryRemove(KeyRange.Of(interval), null, count, revision);
 
-    /// <summary>Like <see cref="TryRemove(KeyInterval, long)"/>, for the keys of a lease.</summary>
-    public bool TryRemove(Lease lease, long revision) => TryRemove(KeyRange.All, lease, revision);
+    /// <summary>Like <see cref="TryRemove(KeyInterval, int, long)"/>, for the keys of a lease.</summary>
+    public bool TryRemove(Lease lease, long revision) => TryRemove(KeyRange.All, lease, lease.KeyCount, revision);
 
     public void CompactJournals(long revision)
     {
@@ -271,12 +272,12 @@ internal sealed class KeyIndex : IKeyIndex
         Journals = root.Journals;
     }
 
-    private bool TryRemove(KeyRange keys, Lease? lease, long revision)
+    private bool TryRemove(KeyRange keys, Lease? lease, int expectedKeys, long revision)
     {
+        if (_removals is null) return false;
         var leaseId = lease?.Id ?? 0;
         var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
-        if (_removals is null || !RemovalScan.IsWorthIt(Current.Runs.ListLive(keys, leaseId), addedBytes, _removals)) return false;
-        var expectedKeys = lease?.KeyCount ?? Count(new(keys.From, keys.To ?? [0]));
+        if (!RemovalScan.IsWorthIt(Current.Runs.ListLive(keys, leaseId), expectedKeys, addedBytes, _removals)) return false;
 
         // The deletes of one transaction share a removal, unless the transaction has changed one of their keys in between.
         var earlier = lease is null && Older.All[0] is Removal { Lease: 0 } top && top.LastRevision == revision && !HasInTree(keys)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using ActorQuorum.Platform.Turns;
 using ActorQuorum.StateMachine.History;
 
@@ -15,12 +16,13 @@ internal static class RunScans
     public static IEnumerable<KeyVersion> ScanNewest(this RunSet runs, KeyRange keys)
     {
         var maxDeleted = GetMaxDeleted(runs);
+        var layers = runs.HasRemovals ? ListAboveRemoval(runs, keys) : runs.All;
         var from = keys.From;
         while (from is not null)
         {
             var start = from;
             using var heads = new SortedMerge<KeyVersion>(
-                runs.All.Select(layer => (layer as IKeyRun)?.Heads(start) ?? []), SortedMerge.ByKey);
+                layers.Select(layer => (layer as IKeyRun)?.Heads(start) ?? []), SortedMerge.ByKey);
             byte[]? key = null;
             for (var deleted = 0L; deleted < maxDeleted;)
             {
@@ -119,6 +121,10 @@ internal static class RunScans
         });
         return prefix;
     }
+
+    /// <summary>Returns the layers above the newest removal of the whole range. Those below it have no live key there.</summary>
+    private static ImmutableArray<ILayer> ListAboveRemoval(RunSet runs, KeyRange keys) =>
+        [.. runs.All.TakeWhile(layer => layer is not Removal { Lease: 0 } removal || removal.FindGaps(keys).Any())];
 
     private static long GetMaxDeleted(RunSet runs) => MaxUselessRows + (RowsPerCountedKey * runs.MaxCountedKeys);
 

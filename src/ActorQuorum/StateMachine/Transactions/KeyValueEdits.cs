@@ -41,7 +41,7 @@ internal static class KeyValueEdits
             return null;
         }
 
-        if (index.TryRemove(fields.Interval, revision)) return answer;
+        if (index.TryRemove(fields.Interval, deleted, revision)) return answer;
         foreach (var key in FindKeys(index, fields.Interval)) index.Delete(key, revision);
         return answer;
     }
