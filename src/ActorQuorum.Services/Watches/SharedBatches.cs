@@ -26,6 +26,12 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     /// <summary>The number of batches that were read.</summary>
     public long ReadCount => Interlocked.Read(ref _readCount);
 
+    /// <summary>Whether the watch's next batch is being read, or is ready.</summary>
+    public bool Has(WatchHub hub, StreamWatch watch, bool isJson)
+    {
+        lock (_gate) return _entries.Count > 0 && _entries.ContainsKey(GetKey(hub, watch, isJson));
+    }
+
     /// <summary>Returns the watch's next batch, without moving the watch. Dispose the result once the batch is sent.</summary>
     /// <param name="hub">The store of the watch.</param>
     /// <param name="watch">The watch.</param>
@@ -33,7 +39,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     /// <param name="turn">How a new read waits. It cannot be cancelled, because others may have joined it.</param>
     public Use Join(WatchHub hub, StreamWatch watch, bool isJson, ReadTurn turn)
     {
-        var key = new Key(hub, watch.Changes.Next, watch.Changes.Options, watch.WantsFragments, isJson);
+        var key = GetKey(hub, watch, isJson);
         Entry? entry;
         lock (_gate)
         {
@@ -56,6 +62,9 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         lock (_gate) _timer?.Dispose();
         DropIdle(TimeSpan.Zero);
     }
+
+    private static Key GetKey(WatchHub hub, StreamWatch watch, bool isJson) =>
+        new(hub, watch.Changes.Next, watch.Changes.Options, watch.WantsFragments, isJson);
 
     private async Task ReadAsync(Entry entry, StreamWatch origin, ReadTurn turn)
     {

@@ -30,7 +30,9 @@ internal sealed class WatchDelivery(
         var isFarBehind = hub.Source.History.Revision - next > StreamWatch.MaxChanges;
         try
         {
-            var state = !isFarBehind && !watch.IsCatchingUp && watch.TryReadAtOnce(_changes) is { } read
+            // A try takes up to a millisecond of a shared thread. So only the first watch of a large revision makes one.
+            var isLong = isFarBehind || watch.IsCatchingUp || batches.Has(hub, watch, isJson: output.Gateway is not null);
+            var state = !isLong && watch.TryReadAtOnce(_changes) is { } read
                 ? await SendListedAsync(watch, next, read)
                 : await SendLongAsync(watch, isFarBehind);
             if (state != WatchState.UpToDate) return state;

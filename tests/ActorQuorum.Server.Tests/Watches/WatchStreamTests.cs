@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Watches;
@@ -31,6 +33,7 @@ public sealed class WatchStreamTests : IDisposable
     private readonly WatchStream _stream;
     private readonly WatchOutput _output;
     private readonly Task _sending;
+    private readonly AsyncLocal<bool> _isOwnStream = new() { Value = true };
 
     public WatchStreamTests()
     {
@@ -172,6 +175,25 @@ public sealed class WatchStreamTests : IDisposable
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 1, "the batch is idle, and the holds have ended");
         _time.Advance(TimeSpan.FromSeconds(1));
         _spare.TakenBytes.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task Only_the_first_watch_tries_to_read_a_large_revision_on_a_shared_thread()
+    {
+        for (var i = 0; i < 3000; i++) Put($"a{i:D4}");
+        for (var i = 0; i < 3; i++) await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b") });
+        var abandoned = 0;
+        void Count(object? sender, FirstChanceExceptionEventArgs thrown)
+        {
+            if (thrown.Exception is LongReadException && _isOwnStream.Value) Interlocked.Increment(ref abandoned);
+        }
+
+        AppDomain.CurrentDomain.FirstChanceException += Count;
+        DeleteAll();
+        for (var i = 0; i < 3; i++) await _client.NextAsync();
+        AppDomain.CurrentDomain.FirstChanceException -= Count;
+
+        abandoned.ShouldBe(1);
     }
 
     [Fact]
