@@ -152,7 +152,7 @@ public sealed class StorageActorTests
         Apply(Put(1), ExpensiveTxn(2));
 
         _clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        _rig.Tell(_rig.Context.Storage, ApplyMore.Instance);
+        _rig.Tell(_rig.Context.Storage, NodeTick.Instance);
         lanes.GivesWay.ShouldBe(givesWay);
 
         _rig.Advance(TimeSpan.FromSeconds(1));

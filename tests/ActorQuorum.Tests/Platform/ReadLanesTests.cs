@@ -110,14 +110,17 @@ public sealed class ReadLanesTests : IDisposable
         await Task.WhenAll(blocker, RunAsync(LongSteps, () => true)).InTime();
     }
 
-    [Fact]
-    public async Task A_running_read_ends_soon_after_its_caller()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(LongSteps)]
+    public async Task A_running_read_ends_soon_after_its_caller(long expectedSteps)
     {
         using var caller = new CancellationTokenSource();
         var steps = 0L;
         var read = _lanes.RunAsync(
             () =>
             {
+                ReadMeter.Expect(expectedSteps);
                 caller.Cancel();
                 for (; steps < LongSteps; steps++) ReadMeter.Spend();
                 return true;

@@ -97,7 +97,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     }
 
     /// <summary>Pauses long reads while entries are late. It does not if a damaged value is the cause.</summary>
-    private void ShowLag() => _store.Watches.Reader.Lanes?.GivesWay =
+    public void ShowLag() => _store.Watches.Reader.Lanes?.GivesWay =
         _healing is null && _toApply.TryPeek(out var oldest) && context.Now - oldest.AddedAt > s_maxLag;
 
     private void ApplyAndReport()

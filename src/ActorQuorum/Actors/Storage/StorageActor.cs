@@ -100,6 +100,7 @@ internal sealed class StorageActor : TurnActor
     {
         if (_node.View.State.IsFreeing) _applier.FreeMemory();
         if (_applier.IsBlocked) _applier.Continue();
+        _applier.ShowLag();
         if (_context.Now - _unmarkedSince >= s_idleBeforeMark && _node.View.DiskSpace == DiskSpace.Enough && _writer.TryMark())
             _unmarkedSince = null;
     }

@@ -57,7 +57,11 @@ internal readonly ref struct ReadMeter
     /// <summary>Announces steps that are certain, so that the read changes its lane before it has wasted any work.</summary>
     public static void Expect(long steps)
     {
-        if (t_spent + steps > t_limit) Extend(t_spent + steps);
+        if (t_spent + steps <= t_limit) return;
+        Extend(t_spent + steps);
+
+        // The steps are still granted in pieces, between which the read can pause or end.
+        t_limit = Math.Min(t_limit, t_spent + ReadLanes.ShortSteps);
     }
 
     /// <summary>Announces likely bytes. A wrong guess can only take the read off a shared thread.</summary>
