@@ -38,6 +38,8 @@ internal sealed class AuditLog : IDisposable
     /// <param name="status">The error.</param>
     public void OnFailure(object? request, ClientCall call, Status status)
     {
+        // Clients test their connections in this way before they log in.
+        if (request is StatusRequest && status.Detail == EtcdErrors.NoUser) return;
         if (request is AuthenticateRequest login && status.Detail == EtcdErrors.LoginFailed)
             OnFailure(new("login", $"user {LogText.Quote(login.Name)}"), "wrong user or password", login.Name, call.Client);
         else if (AuditEvent.Of(request, call.Method) is { } action)

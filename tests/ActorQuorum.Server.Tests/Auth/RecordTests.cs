@@ -61,6 +61,18 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
         (_log.Has("hidden") || _log.Has(TestUsers.Root.Password) || _log.Has(token)).ShouldBeFalse();
     }
 
+    [Theory]
+    [InlineData("Status", false)]
+    [InlineData("Defragment", true)]
+    public async Task A_call_without_a_login_is_recorded_unless_it_is_a_probe(string method, bool isRecorded)
+    {
+        await _node.EnableAuthAsync();
+
+        await _grpc.CallAsync($"/etcdserverpb.Maintenance/{method}", new StatusRequest());
+
+        _log.Has($"Maintenance/{method}: denied").ShouldBe(isRecorded);
+    }
+
     [Fact]
     public async Task An_erasure_is_recorded()
     {
