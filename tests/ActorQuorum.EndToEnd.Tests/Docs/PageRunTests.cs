@@ -35,8 +35,11 @@ public abstract class PageRunTests(ITestOutputHelper output)
         await File.WriteAllLinesAsync(Path.Combine(folder.Path, "steps"), ExtractSteps(name, folder));
         var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
 
-        var run = await CliProcess.RunAsync(
-            CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, name, folder.Path, AppContext.BaseDirectory]));
+        await using var run =
+            CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, name, folder.Path, AppContext.BaseDirectory]);
+
+        // Each wait of the script has its own limit. This one only ends a command that hangs.
+        await run.WaitForExitAsync(TimeSpan.FromMinutes(10));
 
         run.ExitCode.ShouldBe(0, run.ToString());
         output.WriteLine(run.Output);

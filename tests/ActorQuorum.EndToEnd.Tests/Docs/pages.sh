@@ -15,9 +15,10 @@ transfer_answers() {
 }
 # Repeats a change of the members only while the previous change is in progress.
 when_settled() {
+  local end=$((SECONDS + 90))
   until "$@" --timeout 60s &>change.log; do
     grep -q 'change is in progress' change.log || fail "$*"
-    ((SECONDS < 90)) || fail "timed out: $*"
+    ((SECONDS < end)) || fail "timed out: $*"
   done
 }
 
@@ -46,6 +47,7 @@ case $page in
     run 'aq get' hello
     run csharp-1 'hello, from the Leader' ;;
   CONTRIBUTING.md)
+    skip 'build.ps1 prove' 'it runs this test'
     replace '--seed 42' '--seed 42 --duration 2'
     skip '--seeds' 'it takes minutes' ;;
   docs/start/cluster.md)
@@ -221,6 +223,8 @@ case $page in
     confirm 'aq reset'
     start 'aq run -c n2.conf' n2 'follows n1|n1 is the leader' ;;
   docs/operate/security.md)
+    # A busy machine needs seconds to hash a password.
+    replace alice:apple 'alice:apple --timeout 60s'
     run 'aq certs'
     add_printed_tls_settings
     one_node

@@ -23,12 +23,18 @@ ip route add default dev eth0
 
 fail() { echo "FAILED: $*"; exit 1; }
 # For a condition, such as a line in a log. A client's command uses when_ready.
-eventually() { until "$@" &>poll.log; do ((SECONDS < 90)) || fail "timed out: $*"; /bin/sleep 0.05; done; }
+eventually() {
+  local end=$((SECONDS + 90))
+  until "$@" &>poll.log; do
+    ((SECONDS < end)) || fail "timed out: $*"
+    /bin/sleep 0.05
+  done
+}
 when_ready() {
-  local step="$*"
+  local step="$*" end=$((SECONDS + 90))
   until "$@" &>step.log; do
     expect 'cannot connect|no quorum|starting: |try again|no leader|deadline exceeded|request timed out'
-    ((SECONDS < 90)) || fail "timed out: $*"
+    ((SECONDS < end)) || fail "timed out: $*"
   done
 }
 has_printed() { grep -qE -- "$2" "$1.log"; }
