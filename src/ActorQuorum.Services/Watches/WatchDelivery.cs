@@ -30,7 +30,7 @@ internal sealed class WatchDelivery(
         var isFarBehind = hub.Source.History.Revision - next > StreamWatch.MaxChanges;
         try
         {
-            // A try takes up to a millisecond of a shared thread. So only the first watch of a large revision makes one.
+            // Trying a large revision wastes up to a millisecond of a shared thread, so later watches join its batch directly.
             var isLong = isFarBehind || watch.IsCatchingUp || batches.Has(hub, watch, isJson: output.Gateway is not null);
             var state = !isLong && watch.TryReadAtOnce(_changes) is { } read
                 ? await SendListedAsync(watch, next, read)

@@ -36,7 +36,7 @@ internal sealed class RemovalScan(long revision, KeySizes sizes, int blockBytes)
 
     /// <summary>Whether a delete is large enough for a removal.</summary>
     /// <param name="keys">The keys that it deletes.</param>
-    /// <param name="count">Their number. If that decides it, the keys are not read.</param>
+    /// <param name="count">The number of keys. If it is high enough, the keys are not read.</param>
     /// <param name="addedBytes">The earlier changes of its command. They count too, so that many deletes cannot fill the memory.</param>
     /// <param name="options">The limit.</param>
     public static bool IsWorthIt(IEnumerable<KeyVersion> keys, int count, long addedBytes, ValueStoreOptions options)
