@@ -22,6 +22,7 @@ internal static class PressureSettings
         {
             RequestSizeBytes = Scale.RequestBytes, AppendSizeBytes = Scale.RequestBytes, CatchUpRateBytes = 4 * SegmentBytes,
         },
+        Server = node.Server with { MaxTxnOperations = shape.MaxTxnOperations },
         Snapshot = node.Snapshot with
         {
             SizeBytes = 4 * SegmentBytes,

@@ -40,6 +40,11 @@ public sealed class PressureRunTests
 
     [Fact]
     [Trait("Length", "long")]
+    public void The_nodes_allow_the_wide_transactions_of_a_shape() =>
+        Run(1798729621005, LoadKind.Churn).Shape.PutsPerRequest.ShouldBeGreaterThan(LoadShape.UsualTxnOperations);
+
+    [Fact]
+    [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_run() =>
         Run(4, LoadKind.Churn, Hardship.Crashes).Cluster.TraceHash.ShouldBe(Run(4, LoadKind.Churn).Cluster.TraceHash);
 
