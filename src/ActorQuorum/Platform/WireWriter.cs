@@ -48,6 +48,12 @@ internal ref struct WireWriter(Span<byte> buffer)
     public Span<byte> Reserve(int field, int length)
     {
         Length(field, length);
+        return Reserve(length);
+    }
+
+    /// <summary>Returns the space for fields that the caller encodes.</summary>
+    public Span<byte> Reserve(int length)
+    {
         Position += length;
         return _buffer.Slice(Position - length, length);
     }

@@ -62,17 +62,20 @@ internal readonly struct RemoteFrame
         return true;
     }
 
-    public void WriteTo(Span<byte> frame)
+    /// <summary>Returns the number of bytes written. If there is a list, it takes the large payloads.</summary>
+    public int WriteTo(Span<byte> frame, List<SharedPayload>? shared = null)
     {
         var writer = new WireWriter(frame);
         writer.Length(1, GetFieldSize(_envelopeBytes));
         writer.Length(2, _envelopeBytes);
         writer.Bytes(1, _recipient);
         writer.Length(2, _payloadBytes);
-        _message.WriteTo(writer.Reserve(1, _message.SizeBytes));
+        writer.Length(1, _message.SizeBytes);
+        _message.WriteTo(ref writer, shared);
         writer.Number(2, PeerProtocol.SerializerId);
         Encoding.ASCII.GetBytes(_manifest, writer.Reserve(3, _manifest.Length));
         writer.Fixed64(5, NoSequenceNumber);
+        return writer.Position;
     }
 
     private static int GetFieldSize(int contentBytes) => checked((int)LengthFieldSize(contentBytes));

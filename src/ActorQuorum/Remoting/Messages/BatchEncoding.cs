@@ -32,7 +32,7 @@ internal static class BatchEncoding
         SizeOf(forward.RequestId) + SizeOf((long)forward.Kind) + SizeOf(forward.Payload) + SizeOf(GetTicks(forward))
         + SizeOf(forward.AnswersItself ? 1 : 0) + SizeOf(forward.Term) + NumberFieldSize(forward.Incarnation);
 
-    public static void Write(ref WireWriter writer, AppendEntries append)
+    public static void Write(ref WireWriter writer, AppendEntries append, List<SharedPayload>? shared)
     {
         writer.Number(1, append.Group);
         writer.Number(2, append.Term);
@@ -45,18 +45,18 @@ internal static class BatchEncoding
             writer.Number(1, entry.Index);
             writer.Number(2, entry.Term);
             writer.Number(3, (long)entry.Kind);
-            writer.Bytes(4, entry.Payload.Span);
+            SharedPayload.Write(ref writer, 4, entry.Payload, shared);
         }
 
         writer.Number(7, append.Session);
         writer.Fixed64(8, append.Founding);
     }
 
-    public static void Write(ref WireWriter writer, Forward forward)
+    public static void Write(ref WireWriter writer, Forward forward, List<SharedPayload>? shared)
     {
         writer.Number(1, forward.RequestId);
         writer.Number(2, (long)forward.Kind);
-        writer.Bytes(3, forward.Payload.Span);
+        SharedPayload.Write(ref writer, 3, forward.Payload, shared);
         writer.Number(4, GetTicks(forward));
         writer.Number(5, forward.AnswersItself ? 1L : 0);
         writer.Number(6, forward.Term);

@@ -14,24 +14,24 @@ internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMe
     public byte[] ToArray()
     {
         var bytes = new byte[SizeBytes];
-        WriteTo(bytes);
+        var writer = new WireWriter(bytes);
+        WriteTo(ref writer, shared: null);
         return bytes;
     }
 
-    public void WriteTo(Span<byte> bytes)
+    public void WriteTo(ref WireWriter writer, List<SharedPayload>? shared)
     {
-        var writer = new WireWriter(bytes);
         writer.Raw(Header.Span);
-        if (Message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append);
+        if (Message is Consensus(AppendEntries append)) BatchEncoding.Write(ref writer, append, shared);
         if (Message is Consensus(AppendEntriesReply reply)) ProgressEncoding.Write(ref writer, reply);
         if (Message is Consensus(Heartbeat heartbeat)) ProgressEncoding.Write(ref writer, heartbeat);
-        if (Message is Forward single) BatchEncoding.Write(ref writer, single);
+        if (Message is Forward single) BatchEncoding.Write(ref writer, single, shared);
         foreach (var forward in (Message as RequestBatch)?.Forwards ?? [])
         {
             writer.Length(1, BatchEncoding.GetSize(forward));
-            BatchEncoding.Write(ref writer, forward);
+            BatchEncoding.Write(ref writer, forward, shared);
         }
 
-        Generated?.WriteTo(bytes[writer.Position..]);
+        Generated?.WriteTo(writer.Reserve(Generated.CalculateSize()));
     }
 }

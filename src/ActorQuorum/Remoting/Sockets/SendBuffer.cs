@@ -2,24 +2,36 @@ using System.Buffers;
 using System.Buffers.Binary;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Lanes;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Remoting.Sockets;
 
-/// <summary>Buffers outgoing frames in pooled slices. A single growing array would need up to three times their size.</summary>
+/// <summary>
+/// Buffers outgoing frames as slices, each for one write. A slice is part of a pooled array, or of a <see cref="SharedPayload"/>. A single
+/// growing array would need up to three times the size of the frames.
+/// </summary>
 internal sealed class SendBuffer
 {
     /// <summary>The maximum size of one write.</summary>
     private const int SliceBytes = 128 << 10;
 
-    private readonly List<byte[]> _slices = [];
+    private readonly List<byte[]> _arrays = [];
+    private readonly List<ReadOnlyMemory<byte>> _slices = [];
+    private readonly List<SharedPayload> _shared = [];
+
+    // The slice that is being filled, in the last array.
+    private int _start;
+    private int _end;
 
     public int Count { get; private set; }
 
     public int Frames { get; private set; }
 
-    public int Slices => (Count + SliceBytes - 1) / SliceBytes;
+    public int Slices => _slices.Count + (_end > _start ? 1 : 0);
 
-    public ReadOnlyMemory<byte> GetSlice(int number) => _slices[number].AsMemory(0, Math.Min(SliceBytes, Count - (number * SliceBytes)));
+    private ReadOnlyMemory<byte> OpenSlice => _arrays[^1].AsMemory(_start.._end);
+
+    public ReadOnlyMemory<byte> GetSlice(int number) => number < _slices.Count ? _slices[number] : OpenSlice;
 
     public void AppendFrame(ReadOnlySpan<byte> payload)
     {
@@ -32,31 +44,26 @@ internal sealed class SendBuffer
         var sizeBytes = frame.SizeBytes;
         BeginFrame(sizeBytes);
         var room = GetRoom();
-        if (sizeBytes <= room.Length)
-        {
-            frame.WriteTo(room[..sizeBytes]);
-            Count += sizeBytes;
-            return;
-        }
-
-        var whole = BufferPool.Rent(sizeBytes);
-        frame.WriteTo(whole.AsSpan(0, sizeBytes));
-        Append(whole.AsSpan(0, sizeBytes));
-        BufferPool.Return(whole);
+        if (sizeBytes <= room.Length) _end += frame.WriteTo(room);
+        else AppendInParts(frame);
     }
 
-    /// <summary>Removes the bytes, and returns all slices but the first to the pool.</summary>
-    public void Clear() => Clear(keptSlices: 1);
+    /// <summary>Removes the bytes, and returns all arrays but the first to the pool.</summary>
+    public void Clear() => Clear(keptArrays: 1);
 
-    public void Release() => Clear(keptSlices: 0);
+    public void Release() => Clear(keptArrays: 0);
 
-    private void Clear(int keptSlices)
+    private void Clear(int keptArrays)
     {
-        (Count, Frames) = (0, 0);
-        for (var last = _slices.Count - 1; last >= keptSlices; last--)
+        Count = 0;
+        Frames = 0;
+        _start = 0;
+        _end = 0;
+        _slices.Clear();
+        for (var last = _arrays.Count - 1; last >= keptArrays; last--)
         {
-            ArrayPool<byte>.Shared.Return(_slices[last]);
-            _slices.RemoveAt(last);
+            ArrayPool<byte>.Shared.Return(_arrays[last]);
+            _arrays.RemoveAt(last);
         }
     }
 
@@ -65,15 +72,59 @@ internal sealed class SendBuffer
         Span<byte> prefix = stackalloc byte[FrameBuffer.PrefixBytes];
         BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)sizeBytes);
         Append(prefix);
+        Count += prefix.Length + sizeBytes;
         Frames++;
     }
 
-    /// <summary>Returns the free part of the current slice. It is never empty.</summary>
+    private void AppendInParts(in RemoteFrame frame)
+    {
+        var encoded = BufferPool.Rent(frame.SizeBytes);
+        var encodedBytes = frame.WriteTo(encoded, _shared);
+        var position = 0;
+        foreach (var payload in _shared)
+        {
+            Append(encoded.AsSpan(position..payload.Position));
+            Share(payload.Bytes);
+            position = payload.Position;
+        }
+
+        Append(encoded.AsSpan(position..encodedBytes));
+        _shared.Clear();
+        BufferPool.Return(encoded);
+    }
+
+    private void Share(ReadOnlyMemory<byte> bytes)
+    {
+        CloseSlice();
+        while (bytes.Length >= SharedPayload.MinBytes)
+        {
+            var length = Math.Min(bytes.Length, SliceBytes);
+            _slices.Add(bytes[..length]);
+            bytes = bytes[length..];
+        }
+
+        // A short rest leaves together with the end of the frame.
+        Append(bytes.Span);
+    }
+
+    private void CloseSlice()
+    {
+        if (_end > _start) _slices.Add(OpenSlice);
+        _start = _end;
+    }
+
+    /// <summary>Returns the free part of the last array. It is never empty.</summary>
     private Span<byte> GetRoom()
     {
-        var (number, offset) = Math.DivRem(Count, SliceBytes);
-        if (number == _slices.Count) _slices.Add(ArrayPool<byte>.Shared.Rent(SliceBytes));
-        return _slices[number].AsSpan(offset..SliceBytes);
+        if (_arrays.Count == 0 || _end == SliceBytes)
+        {
+            CloseSlice();
+            _arrays.Add(ArrayPool<byte>.Shared.Rent(SliceBytes));
+            _start = 0;
+            _end = 0;
+        }
+
+        return _arrays[^1].AsSpan(_end..SliceBytes);
     }
 
     private void Append(ReadOnlySpan<byte> bytes)
@@ -84,7 +135,7 @@ internal sealed class SendBuffer
             var length = Math.Min(bytes.Length, room.Length);
             bytes[..length].CopyTo(room);
             bytes = bytes[length..];
-            Count += length;
+            _end += length;
         }
     }
 }
