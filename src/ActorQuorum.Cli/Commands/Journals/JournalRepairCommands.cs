@@ -30,7 +30,7 @@ internal static class JournalRepairCommands
             {
                 Snapshots = journal.SnapshotConnection?.Router,
                 OnWaiting = (cluster, members) => ErrorLine.Write(
-                    $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. A member that is down must return, or be removed."),
+                    $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. If one is down, start it or remove it."),
             };
             JournalOutput.Print(persistenceId, await eraser.EraseAsync(parsed.GetValue(waits), CancellationToken.None), journal.Format);
         });
