@@ -117,16 +117,19 @@ internal static class Command
     private const byte ProcessFormat = 3;
     private const int UserHeaderBytes = sizeof(int) + sizeof(long);
 
-    /// <summary>
-    /// Writes the prefix into the <see cref="PrefixBytes"/> reserved in front of the message. The message is copied only if the caller
-    /// is a user, whose name needs additional space.
-    /// </summary>
-    public static ReadOnlyMemory<byte> AddPrefix(byte[] buffer, CommandKind kind, in Caller caller = default)
+    /// <summary>Writes the prefix into the <see cref="PrefixBytes"/> reserved in front of the message.</summary>
+    public static ReadOnlyMemory<byte> AddPrefix(byte[] buffer, CommandKind kind, in Caller caller = default) =>
+        Prepend(buffer.AsMemory(PrefixBytes), kind, caller);
+
+    /// <summary>Writes the prefix into the message's <see cref="Headroom"/>. A user's name needs additional space.</summary>
+    public static ReadOnlyMemory<byte> Prepend(ReadOnlyMemory<byte> message, CommandKind kind, in Caller caller)
     {
-        if (caller.Kind == CallerKind.User) return EncodeWithUser(buffer.AsSpan(PrefixBytes), kind, caller);
-        buffer[0] = caller.Kind == CallerKind.Process ? ProcessFormat : AnonymousFormat;
-        buffer[1] = (byte)kind;
-        return buffer;
+        if (caller.Kind == CallerKind.User) return PrependUser(message, kind, caller);
+        var command = Headroom.Extend(message, PrefixBytes);
+        var header = command.Span;
+        header[0] = caller.Kind == CallerKind.Process ? ProcessFormat : AnonymousFormat;
+        header[1] = (byte)kind;
+        return command;
     }
 
     public static ReadOnlyMemory<byte> Encode(CommandKind kind, IMessage request, in Caller caller = default)
@@ -175,16 +178,16 @@ internal static class Command
     }
 
     /// <remarks>The kind byte is followed by the name's length (4 bytes), the credential revision (8 bytes) and the name.</remarks>
-    private static byte[] EncodeWithUser(ReadOnlySpan<byte> message, CommandKind kind, in Caller caller)
+    private static Memory<byte> PrependUser(ReadOnlyMemory<byte> message, CommandKind kind, in Caller caller)
     {
         var nameBytes = Encoding.UTF8.GetByteCount(caller.User!);
-        var command = new byte[PrefixBytes + UserHeaderBytes + nameBytes + message.Length];
-        command[0] = UserFormat;
-        command[1] = (byte)kind;
-        BinaryPrimitives.WriteInt32LittleEndian(command.AsSpan(PrefixBytes), nameBytes);
-        BinaryPrimitives.WriteInt64LittleEndian(command.AsSpan(PrefixBytes + sizeof(int)), caller.CredentialRevision);
-        Encoding.UTF8.GetBytes(caller.User!, command.AsSpan(PrefixBytes + UserHeaderBytes));
-        message.CopyTo(command.AsSpan(PrefixBytes + UserHeaderBytes + nameBytes));
+        var command = Headroom.Extend(message, PrefixBytes + UserHeaderBytes + nameBytes);
+        var header = command.Span;
+        header[0] = UserFormat;
+        header[1] = (byte)kind;
+        BinaryPrimitives.WriteInt32LittleEndian(header[PrefixBytes..], nameBytes);
+        BinaryPrimitives.WriteInt64LittleEndian(header[(PrefixBytes + sizeof(int))..], caller.CredentialRevision);
+        Encoding.UTF8.GetBytes(caller.User!, header[(PrefixBytes + UserHeaderBytes)..]);
         return command;
     }
 

@@ -29,34 +29,44 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
     private const byte ClientNumberFormat = 5;
     private const byte KeyFormat = 6;
     private const int PrefixBytes = 2;
+    private const int KeyPrefixBytes = PrefixBytes + sizeof(ushort);
 
     public bool IsEmpty => Number is null && Key.IsEmpty;
 
     public static byte[] AddNumber(ReadOnlySpan<byte> command, in WriteNumber number)
     {
-        var wrapped = GC.AllocateUninitializedArray<byte>(NumberBytes + command.Length);
-        command.CopyTo(wrapped.AsSpan(NumberBytes));
-        return FillNumber(wrapped, number);
+        var wrapped = Headroom.Copy(command, NumberBytes);
+        PrependNumber(wrapped.AsMemory(NumberBytes), number);
+        return wrapped;
     }
 
-    /// <summary>Writes a number into the <see cref="NumberBytes"/> before a command.</summary>
-    public static byte[] FillNumber(byte[] wrapped, in WriteNumber number)
+    /// <summary>Like <see cref="AddNumber"/>, but uses the command's <see cref="Headroom"/>.</summary>
+    public static ReadOnlyMemory<byte> PrependNumber(ReadOnlyMemory<byte> command, in WriteNumber number)
     {
-        wrapped[0] = number.IsFromNode ? NodeNumberFormat : ClientNumberFormat;
-        wrapped[1] = wrapped[NumberBytes + 1];
-        number.WriteTo(wrapped.AsSpan(PrefixBytes));
+        var wrapped = Headroom.Extend(command, NumberBytes);
+        var header = wrapped.Span;
+        header[0] = number.IsFromNode ? NodeNumberFormat : ClientNumberFormat;
+        header[1] = command.Span[1];
+        number.WriteTo(header[PrefixBytes..]);
         return wrapped;
     }
 
     public static byte[] AddKey(ReadOnlySpan<byte> command, ReadOnlySpan<byte> key)
     {
-        var envelopeBytes = PrefixBytes + sizeof(ushort) + key.Length;
-        var wrapped = GC.AllocateUninitializedArray<byte>(envelopeBytes + command.Length);
-        wrapped[0] = KeyFormat;
-        wrapped[1] = command[1];
-        command.CopyTo(wrapped.AsSpan(envelopeBytes));
-        BinaryPrimitives.WriteUInt16LittleEndian(wrapped.AsSpan(PrefixBytes), (ushort)key.Length);
-        key.CopyTo(wrapped.AsSpan(PrefixBytes + sizeof(ushort)));
+        var wrapped = Headroom.Copy(command, KeyPrefixBytes + key.Length);
+        PrependKey(wrapped.AsMemory(KeyPrefixBytes + key.Length), key);
+        return wrapped;
+    }
+
+    /// <summary>Like <see cref="AddKey"/>, but uses the command's <see cref="Headroom"/>.</summary>
+    public static ReadOnlyMemory<byte> PrependKey(ReadOnlyMemory<byte> command, ReadOnlySpan<byte> key)
+    {
+        var wrapped = Headroom.Extend(command, KeyPrefixBytes + key.Length);
+        var header = wrapped.Span;
+        header[0] = KeyFormat;
+        header[1] = command.Span[1];
+        BinaryPrimitives.WriteUInt16LittleEndian(header[PrefixBytes..], (ushort)key.Length);
+        key.CopyTo(header[KeyPrefixBytes..]);
         return wrapped;
     }
 
@@ -75,8 +85,8 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
         if (inner.Span is not [KeyFormat, var keyedKind, var low, var high, .. var keyed]) return new(number, default);
         var length = low | (high << 8);
         if (length is 0 or > MaxKeyBytes || length > keyed.Length || !IsCommandOf(keyedKind, keyed[length..])) return new(number, default);
-        var key = inner.Slice(PrefixBytes + sizeof(ushort), length);
-        inner = inner[(PrefixBytes + sizeof(ushort) + length)..];
+        var key = inner.Slice(KeyPrefixBytes, length);
+        inner = inner[(KeyPrefixBytes + length)..];
         return new(number, key);
     }
 

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.IO.Pipelines;
-using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
@@ -58,7 +57,7 @@ internal sealed class DirectCalls(
 
             // On a busy machine, the timer can be late.
             if (deadline is not null) GetTimeLeft(timeout, startedAt);
-            route.Tally.RecordReceived(message.Length - Command.PrefixBytes);
+            route.Tally.RecordReceived(RequestBuffer.GetMessage(message).Length);
 
             call.Trace.OnReceived();
             var request = node.Keys.Prepare(route.StoreKind!.Value, message, call);
@@ -153,7 +152,7 @@ internal sealed class DirectCalls(
         }
 
         takenBytes = (int)length + MemoryBudget.CallBytes;
-        var message = KeyValueBase.CopyRequest(bytes.Slice(PrefixBytes));
+        var message = RequestBuffer.Create(bytes.Slice(PrefixBytes));
         body.AdvanceTo(bytes.End);
         return message;
     }

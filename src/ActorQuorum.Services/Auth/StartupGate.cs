@@ -1,6 +1,6 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Node;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
@@ -72,7 +72,7 @@ internal sealed class StartupGate : IDisposable
 
     private static bool IsSerializableRead(object request, string method) =>
         method == "/etcdserverpb.KV/Range" && request is byte[] message
-        && RangeFields.Read(message.AsMemory(Command.PrefixBytes), out var range) is null && range.IsSerializable;
+        && RangeFields.Read(RequestBuffer.GetMessage(message), out var range) is null && range.IsSerializable;
 
     private bool HasStarted()
     {

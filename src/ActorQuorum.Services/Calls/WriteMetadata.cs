@@ -9,7 +9,7 @@ internal static class WriteMetadata
 {
     private const string GatewayKeyHeader = $"grpc-metadata-{WriteEnvelope.KeyHeader}";
 
-    /// <summary>Adds the call's key and number to a command.</summary>
+    /// <summary>Adds the call's key and number to a command, in its <see cref="Headroom"/>.</summary>
     /// <exception cref="RpcException">One of them is invalid.</exception>
     public static ReadOnlyMemory<byte> Wrap(ReadOnlyMemory<byte> command, ServerCallContext context)
     {
@@ -23,7 +23,7 @@ internal static class WriteMetadata
             var key = text.Count == 1 ? Encoding.UTF8.GetBytes(text.ToString()) : Decode(binary.ToString(), WriteEnvelope.BinaryKeyHeader);
             if (key.Length is 0 or > WriteEnvelope.MaxKeyBytes)
                 throw Invalid($"an idempotency key must have 1 to {WriteEnvelope.MaxKeyBytes} bytes, but this one has {key.Length}");
-            command = WriteEnvelope.AddKey(command.Span, key);
+            command = WriteEnvelope.PrependKey(command, key);
         }
 
         var encoded = call.GetHeader(WriteEnvelope.NumberHeader);
@@ -35,7 +35,7 @@ internal static class WriteMetadata
     /// <exception cref="RpcException">The number is invalid.</exception>
     public static ReadOnlyMemory<byte> AddNumber(ReadOnlyMemory<byte> command, ReadOnlySpan<byte> encoded) =>
         encoded.Length == WriteNumber.SizeBytes && WriteNumber.TryRead(encoded, out var number)
-            ? WriteEnvelope.AddNumber(command.Span, number)
+            ? WriteEnvelope.PrependNumber(command, number)
             : throw Invalid($"{WriteEnvelope.NumberHeader} is not a valid write number");
 
     /// <summary>gRPC sends binary metadata in base64, and usually without the padding.</summary>

@@ -37,17 +37,9 @@ internal abstract class KeyValueBase
     /// <summary>Returns null for a method of another service.</summary>
     public static CommandKind? GetKind(IMethod method) => method.ServiceName == Service ? Enum.Parse<CommandKind>(method.Name) : null;
 
-    /// <summary>Copies a request once, into an array that has room for the prefix of a command.</summary>
-    public static byte[] CopyRequest(in ReadOnlySequence<byte> message)
-    {
-        var buffer = GC.AllocateUninitializedArray<byte>(Command.PrefixBytes + (int)message.Length);
-        message.CopyTo(buffer.AsSpan(Command.PrefixBytes));
-        return buffer;
-    }
-
     protected abstract Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);
 
-    private static byte[] ReadRequest(DeserializationContext context) => CopyRequest(context.PayloadAsReadOnlySequence());
+    private static byte[] ReadRequest(DeserializationContext context) => RequestBuffer.Create(context.PayloadAsReadOnlySequence());
 
     private static void WriteAnswer(StoreAnswer answer, SerializationContext context)
     {

@@ -30,13 +30,14 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     public int MaxTxnOperations { get; init; } = TxnFields.OperationLimit;
 
     /// <param name="kind">The method.</param>
-    /// <param name="request">The client's message, after room for the prefix of a command.</param>
+    /// <param name="request">The client's message in a <see cref="RequestBuffer"/>, which can be prepared only once.</param>
     /// <param name="call">The call.</param>
     public StoreRequest Prepare(CommandKind kind, byte[] request, ClientCall call)
     {
-        var read = Validate(kind, ref request);
+        var message = RequestBuffer.GetMessage(request);
+        var read = Validate(kind, ref message);
         var caller = access.GetCaller(call);
-        var bytes = Command.AddPrefix(request, kind, caller);
+        var bytes = Command.Prepend(message, kind, caller);
         LogText.Note(bytes, call.Trace);
         Check(bytes, read, caller);
         return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson) { Requester = call.Trace };
@@ -45,8 +46,9 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     /// <summary>Prepares a call of a stream, whose metadata does not apply to it.</summary>
     public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
     {
-        var read = Validate(kind, ref request);
-        var bytes = Command.AddPrefix(request, kind, caller);
+        var message = RequestBuffer.GetMessage(request);
+        var read = Validate(kind, ref message);
+        var bytes = Command.Prepend(message, kind, caller);
         Check(bytes, read, caller);
         return new(bytes, read, IsJson: false);
     }
@@ -78,6 +80,13 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return await AnswerAsync(request, await SendAsync(request, cancellationToken), call, cancellationToken);
     }
 
+    private static Memory<byte> MarkAsWide(ReadOnlyMemory<byte> txn)
+    {
+        var marked = Headroom.Extend(txn, TxnFields.WideMark.Length);
+        TxnFields.WideMark.CopyTo(marked.Span);
+        return marked;
+    }
+
     private void Check(ReadOnlyMemory<byte> bytes, Consistency? read, in Caller caller)
     {
         if (read == Consistency.Serializable) access.CheckUser(caller);
@@ -87,9 +96,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     }
 
     /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
-    private Consistency? Validate(CommandKind kind, ref byte[] request)
+    private Consistency? Validate(CommandKind kind, ref ReadOnlyMemory<byte> message)
     {
-        ReadOnlyMemory<byte> message = request.AsMemory(Command.PrefixBytes);
         switch (kind)
         {
             case CommandKind.Range:
@@ -98,7 +106,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             case CommandKind.Txn:
                 CallAccess.ThrowIf(TxnFields.Parse(message, MaxTxnOperations, out var txn));
                 CheckConflicts(txn);
-                if (txn.IsWide) request = [.. new byte[Command.PrefixBytes], .. TxnFields.WideMark, .. message.Span];
+                if (txn.IsWide) message = MarkAsWide(message);
                 return !txn.IsReadOnly ? null : txn.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
             default:
                 CallAccess.ThrowIf(kind switch

@@ -110,7 +110,7 @@ internal sealed class StreamedCalls(
     {
         var request = kind == CommandKind.Append
             ? new(Command.Encode(kind, call.Request.Span, caller), Read: null, IsJson: false)
-            : keys.Prepare(kind, [0, 0, .. call.Request.Span], caller);
+            : keys.Prepare(kind, RequestBuffer.Create(new(call.Request.Memory)), caller);
         return request.Read is not null || call.Number.IsEmpty
             ? request
             : request with { Bytes = WriteMetadata.AddNumber(request.Bytes, call.Number.Span) };

@@ -46,7 +46,10 @@ internal interface IServedNode : IWatchSource
     static IServedNode? Of(IQuorumNode node) => node as IServedNode ?? node.Status?.Origin as IServedNode;
 
     /// <summary>Completes in a batch with other requests, for higher throughput. The caller's continuation must not block.</summary>
-    /// <remarks>Await the result exactly once. A request that is not admitted throws at once.</remarks>
+    /// <remarks>
+    /// Await the result exactly once. A request that is not admitted throws at once. The node takes over the array of a command, and can
+    /// write to the bytes before it. So pass each command only once.
+    /// </remarks>
     ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
 
     /// <inheritdoc cref="ProposeInBatchAsync"/>

@@ -7,9 +7,8 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.Requests;
 
 /// <summary>Gives each put of a batch its own result.</summary>
-internal sealed class BatchReply(Request[] puts, byte[] buffer) : IReplyTo
+internal sealed class BatchReply(Request[] puts) : IReplyTo
 {
-    private byte[]? _unnumbered = buffer;
     private int _cancelled;
 
     public ReadOnlySpan<Request> Puts => puts;
@@ -18,13 +17,13 @@ internal sealed class BatchReply(Request[] puts, byte[] buffer) : IReplyTo
     {
         var buffer = PutBatch.Encode(puts, static put => put.Payload, roomBytes: WriteEnvelope.NumberBytes);
         var command = buffer.AsMemory(WriteEnvelope.NumberBytes);
-        var batch = new Request(puts[0].Kind, Consistency.Linearizable, command, puts[0].Timeout, new BatchReply([.. puts], buffer));
+        var batch = new Request(puts[0].Kind, Consistency.Linearizable, command, puts[0].Timeout, new BatchReply([.. puts]))
+        {
+            OwnsHeadroom = true,
+        };
         foreach (var put in puts) put.Batch = batch;
         return batch;
     }
-
-    /// <summary>Returns the command with room for its number. That works only once, because a numbered command must not change.</summary>
-    public byte[]? TakeUnnumbered() => Interlocked.Exchange(ref _unnumbered, null);
 
     /// <summary>Counts a cancelled put, and returns whether it was the last one with a caller.</summary>
     public bool Cancel() => ++_cancelled == puts.Length;

@@ -42,9 +42,10 @@ internal sealed class OwnSession(Replica node, PendingRequests pending)
         {
             while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
             var number = new WriteNumber((long)node.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
-            request.Numbered = (request.ReplyTo as BatchReply)?.TakeUnnumbered() is { } buffer
-                ? WriteEnvelope.FillNumber(buffer, number)
+            request.Numbered = request.OwnsHeadroom
+                ? WriteEnvelope.PrependNumber(request.Payload, number)
                 : WriteEnvelope.AddNumber(request.Payload.Span, number);
+            request.OwnsHeadroom = false;
             _requestIds.Add(_nextNumber++, request.Id);
         }
 

@@ -51,6 +51,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
 
     public ReadOnlyMemory<byte> Payload { get; } = payload;
 
+    /// <summary>Whether the number may use the payload's <see cref="Headroom"/>. A program's own array is never changed.</summary>
+    public bool OwnsHeadroom { get; set; }
+
     /// <summary>The command with its number in a write session, which makes it safe to send again. Empty if it has no number.</summary>
     public ReadOnlyMemory<byte> Numbered { get; set; }
 

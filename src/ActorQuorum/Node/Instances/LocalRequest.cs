@@ -65,8 +65,9 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
 
     public void Send(RaftActors actors, TimeSpan timeout)
     {
-        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this));
-        actors.Submit(_sent.Request, isFromServer: _call.Batches is not null);
+        var isFromServer = _call.Batches is not null;
+        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this) { OwnsHeadroom = isFromServer });
+        actors.Submit(_sent.Request, isFromServer);
         _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
     }
 
