@@ -43,9 +43,12 @@ internal sealed class WineSuite(string directory, string runner, string causesFi
         foreach (var extension in (string[])[".deps.json", ".runtimeconfig.json"])
             File.Copy(Path.Combine(folder, name + extension), Path.Combine(folder, RunnerName + extension), overwrite: true);
         var results = Path.Combine(directory, $"{name}.txt");
+
+        // A node can outlive a crashed runner. It must not inherit a pipe, because it would keep it open.
+        var launcher = new Launcher(folder, "sh", "-c", "exec wine \"$@\" >/dev/null 2>&1", "sh", $"{RunnerName}.exe");
         for (var start = 0; start < MaxStarts; start++)
         {
-            using var process = new Launcher(folder, "wine", $"{RunnerName}.exe").Start([name, $"Z:{results}"], _ => { });
+            using var process = launcher.Start([name, $"Z:{results}"], _ => { });
             process.CloseInput();
             await process.WaitForExitAsync(Timeout.InfiniteTimeSpan);
 
