@@ -31,7 +31,7 @@ internal static class RoundBenchmark
         {
             Report.Line(
                 $"{run.Clients} clients: {run.Rate:0} puts/s; a round has {run.Puts:0.0} puts, ",
-                $"and takes {run.Microseconds:0} µs and {run.Switches:0} thread switches");
+                $"and takes {run.Microseconds:0} µs");
         }
 
         // The line through the smallest and the largest round.
@@ -45,21 +45,18 @@ internal static class RoundBenchmark
             var rate = await CompareBenchmark.MeasureAsync(plan with { Warmup = TimeSpan.Zero, Duration = duration, DoKeysExist = true });
             var after = await CountAsync();
             var rounds = after.Rounds - before.Rounds;
-            return new(
-                clients, rate, rate * duration.TotalSeconds / rounds, (after.Microseconds - before.Microseconds) / rounds,
-                (after.Switches - before.Switches) / rounds);
+            return new(clients, rate, rate * duration.TotalSeconds / rounds, (after.Microseconds - before.Microseconds) / rounds);
         }
 
-        async Task<(double Rounds, double Microseconds, double Switches)> CountAsync()
+        async Task<(double Rounds, double Microseconds)> CountAsync()
         {
             var lines = (await http.GetStringAsync(metrics)).Split('\n');
             var flushes = lines.First(line => line.StartsWith(Flushes, StringComparison.Ordinal)).Split(' ')[^1];
             return (
-                double.Parse(flushes, CultureInfo.InvariantCulture), cluster.Processes.Sum(node => node!.ProcessorTime.TotalMicroseconds),
-                cluster.Processes.Sum(node => node!.ThreadSwitches));
+                double.Parse(flushes, CultureInfo.InvariantCulture), cluster.Processes.Sum(node => node!.ProcessorTime.TotalMicroseconds));
         }
     }
 
-    /// <summary>The last three values are for one round.</summary>
-    private sealed record Run(int Clients, double Rate, double Puts, double Microseconds, double Switches);
+    /// <summary>The last two values are for one round.</summary>
+    private sealed record Run(int Clients, double Rate, double Puts, double Microseconds);
 }

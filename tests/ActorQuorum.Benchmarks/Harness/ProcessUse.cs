@@ -17,9 +17,6 @@ internal static class ProcessUse
 
         /// <summary>The bytes that the process has caused to be written to the disk. Only Linux reports it.</summary>
         public long WrittenBytes => Sum($"/proc/{child.Id}/io", "write_bytes:");
-
-        /// <summary>How often the threads that exist now have left a processor. Only Linux reports it.</summary>
-        public long ThreadSwitches => Directory.EnumerateDirectories($"/proc/{child.Id}/task").Sum(CountSwitches);
     }
 
     private static T Ask<T>(ChildProcess child, Func<Process, T> read)
@@ -32,17 +29,4 @@ internal static class ProcessUse
         .Select(line => line.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
         .Where(words => names.Contains(words[0]))
         .Sum(words => long.Parse(words[1], CultureInfo.InvariantCulture));
-
-    private static long CountSwitches(string thread)
-    {
-        try
-        {
-            return Sum(Path.Combine(thread, "status"), "voluntary_ctxt_switches:", "nonvoluntary_ctxt_switches:");
-        }
-        catch (IOException)
-        {
-            // The thread has just ended.
-            return 0;
-        }
-    }
 }
