@@ -25,8 +25,12 @@ public sealed class SettingTests
         var file = Path.Combine(Directory.CreateTempSubdirectory("aq-docs-").FullName, "snippet.conf");
         try
         {
-            File.WriteAllText(file, Node + CodeBlock.In("hocon").Single(block => block.Place == place).Text);
-            Should.NotThrow(() => NodeOptionsReader.Load(file), place);
+            var snippet = CodeBlock.In("hocon").Single(block => block.Place == place).Text;
+            File.WriteAllText(file, Node + snippet);
+            if (!OperatingSystem.IsLinux() && snippet.Contains("cipher-suites", StringComparison.Ordinal))
+                Should.Throw<ConfigurationException>(() => NodeOptionsReader.Load(file)).Message.ShouldContain("only on Linux");
+            else
+                Should.NotThrow(() => NodeOptionsReader.Load(file), place);
         }
         finally
         {

@@ -42,6 +42,17 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task Numbering_a_command_does_not_change_the_array_of_a_program()
+    {
+        var put = Command.Encode(CommandKind.Put, "\n\u0001k"u8, Caller.Process);
+        byte[] array = [.. new byte[100], .. put.Span];
+
+        (await Node.ProposeAsync(array.AsMemory(100)).InTime()).IsSuccess.ShouldBeTrue();
+
+        array[..100].ShouldBe(new byte[100]);
+    }
+
+    [Fact]
     public async Task Each_kind_of_write_happens_once_although_its_answer_is_lost()
     {
         Task<T> LoseAsync<T>(Func<Task<T>> write)

@@ -35,9 +35,12 @@ public sealed class SendBufferTests
             var expected = new MemoryStream();
             for (var frames = random.Next(1, 5); frames > 0; frames--)
             {
-                var frame = ToFrame(random.Next(2) == 0
-                    ? Append([.. Enumerable.Range(0, random.Next(4)).Select(_ => DrawPayload())])
-                    : new Forward(round, RequestKind.Command, DrawPayload(), TimeSpan.FromSeconds(1)));
+                var frame = ToFrame(random.Next(3) switch
+                {
+                    0 => Append([.. Enumerable.Range(0, random.Next(4)).Select(_ => DrawPayload())]),
+                    1 => new RequestBatch([DrawForward(), DrawForward()], [new(1, null, null, null, ReadIndex: 5)]),
+                    _ => DrawForward(),
+                });
                 var whole = new byte[frame.SizeBytes];
                 frame.WriteTo(whole).ShouldBe(whole.Length);
                 expected.Write(BitConverter.GetBytes(whole.Length));
@@ -56,6 +59,8 @@ public sealed class SendBufferTests
             sent.ToArray().AsSpan().SequenceEqual(expected.ToArray()).ShouldBeTrue($"round {round}");
             buffer.Clear();
         }
+
+        Forward DrawForward() => new(1, RequestKind.Command, DrawPayload(), TimeSpan.FromSeconds(1));
 
         // The sizes are near those at which a payload is shared, or a slice ends.
         ReadOnlyMemory<byte> DrawPayload() =>
