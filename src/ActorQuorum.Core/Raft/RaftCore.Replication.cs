@@ -234,9 +234,9 @@ internal sealed partial class RaftCore
         }
 
         // In-flight messages may have been lost. A follower that has not acknowledged anything to this leader may still have almost all
-        // entries, so probe it before falling back to a snapshot.
-        var firstUnmatched = follower.MatchIndex + 1;
-        follower.BackOff(firstUnmatched > _log.BaseIndex ? firstUnmatched : follower.NextIndex);
+        // entries, so probe it before sending it the whole log or a snapshot.
+        var matchesInLog = follower.MatchIndex > 0 && follower.MatchIndex >= _log.BaseIndex;
+        follower.BackOff(matchesInLog ? follower.MatchIndex + 1 : follower.NextIndex);
         follower.IsProbeInFlight = true;
     }
 }

@@ -120,6 +120,19 @@ public sealed class BackOffTests
     }
 
     [Fact]
+    public void A_follower_that_is_lost_before_its_first_answer_is_not_sent_the_whole_log()
+    {
+        var node = CreateLeader(Figure7Leader);
+        var follower = node.Peer(2);
+        node.Turn(new Unreachable(follower.Id));
+        follower.Take();
+
+        node.Receive(follower.Confirms(8, 0));
+
+        follower.Take<AppendEntries>().PreviousIndex.ShouldBe(10);
+    }
+
+    [Fact]
     public void A_late_acknowledgement_never_decreases_the_match_index()
     {
         var node = CreateLeader(Figure7Leader);
