@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Collections.Concurrent;
 using System.Text.Json;
 using Google.Protobuf.Reflection;
 
@@ -8,19 +7,19 @@ namespace ActorQuorum.Server.Gateway;
 /// <summary>Protobuf's JSON allows base64 in the URL alphabet and without padding, but its parser for .NET does not.</summary>
 internal static class Base64Spelling
 {
-    private static readonly ConcurrentDictionary<MessageDescriptor, string[]> s_names = new();
+    private static readonly FieldNames s_names = new(FieldType.Bytes);
 
     /// <summary>Returns the text with standard base64 in all fields of bytes. It is copied only if it changes.</summary>
     public static ReadOnlySpan<byte> Normalize(ReadOnlySpan<byte> json, MessageDescriptor type)
     {
-        var names = s_names.GetOrAdd(type, static root => [.. FindNames(root, []).Distinct()]);
+        var names = s_names.Of(type);
         var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = 512 });
         var (output, copied) = ((ArrayBufferWriter<byte>?)null, 0);
         try
         {
             while (reader.Read())
             {
-                if (!IsProperty(reader, names) || !reader.Read() || reader.TokenType != JsonTokenType.String) continue;
+                if (!FieldNames.IsProperty(reader, names) || !reader.Read() || reader.TokenType != JsonTokenType.String) continue;
                 var text = reader.ValueSpan;
                 if (reader.ValueIsEscaped && new byte[text.Length] is var plain) text = plain.AsSpan(0, reader.CopyString(plain));
                 var padding = text.Contains((byte)'=') ? 0 : -text.Length & 3;
@@ -45,20 +44,4 @@ internal static class Base64Spelling
         output.Write(json[copied..]);
         return output.WrittenSpan;
     }
-
-    private static bool IsProperty(in Utf8JsonReader reader, string[] names)
-    {
-        foreach (var name in reader.TokenType == JsonTokenType.PropertyName ? names : [])
-            if (reader.ValueTextEquals(name))
-                return true;
-        return false;
-    }
-
-    private static IEnumerable<string> FindNames(MessageDescriptor type, HashSet<MessageDescriptor> seen) =>
-        type.Fields.InDeclarationOrder().SelectMany(field => field.FieldType switch
-        {
-            FieldType.Bytes => [field.Name, field.JsonName],
-            FieldType.Message when seen.Add(field.MessageType) => FindNames(field.MessageType, seen),
-            _ => [],
-        });
 }

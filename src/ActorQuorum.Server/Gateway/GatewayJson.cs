@@ -25,6 +25,7 @@ internal static class GatewayJson
         json = Base64Spelling.Normalize(json, type);
         var values = json.Length > LargeValues.MinBytes ? new LargeValues() : null;
         if (values is not null) json = values.Extract(json);
+        json = LongNumbers.Quote(json, type);
         using var memory = RequestMemory.ReserveWork(JsonParserMemory.Estimate(json), budget);
         var text = json.Trim(" \t\r\n"u8).IsEmpty ? "{}" : Encoding.UTF8.GetString(json);
         try

@@ -1,0 +1,46 @@
+using System.Buffers;
+using System.Text.Json;
+using Google.Protobuf.Reflection;
+
+namespace ActorQuorum.Server.Gateway;
+
+/// <summary>Protobuf's parser reads a JSON number as a double, which would round an id. It reads a string exactly.</summary>
+internal static class LongNumbers
+{
+    private const int MaxExactDigits = 15;
+
+    private static readonly FieldNames s_names = new(FieldType.Int64, FieldType.UInt64);
+
+    /// <summary>Returns the text with quotes around the long integers of 64-bit fields. It is copied only if it changes.</summary>
+    public static ReadOnlySpan<byte> Quote(ReadOnlySpan<byte> json, MessageDescriptor type)
+    {
+        var names = s_names.Of(type);
+        var reader = new Utf8JsonReader(json, new JsonReaderOptions { MaxDepth = 512 });
+        ArrayBufferWriter<byte>? output = null;
+        var copied = 0;
+        try
+        {
+            while (reader.Read())
+            {
+                if (!FieldNames.IsProperty(reader, names) || !reader.Read() || reader.TokenType != JsonTokenType.Number) continue;
+                if (reader.ValueSpan.Length <= MaxExactDigits || reader.ValueSpan.ContainsAny(".eE"u8)) continue;
+
+                // Each pair of quotes belongs to at least 16 bytes, so the buffer never grows.
+                output ??= new(json.Length + (json.Length / 8));
+                output.Write(json[copied..(int)reader.TokenStartIndex]);
+                output.Write("\""u8);
+                output.Write(reader.ValueSpan);
+                output.Write("\""u8);
+                copied = (int)reader.BytesConsumed;
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The parser finds the same fault.
+        }
+
+        if (output is null) return json;
+        output.Write(json[copied..]);
+        return output.WrittenSpan;
+    }
+}
