@@ -6,24 +6,15 @@ namespace WineRunner;
 /// <summary>Receives xunit's messages.</summary>
 internal sealed class TestSink(ResultFile results) : LongLivedMarshalByRefObject, IMessageSink, IDisposable
 {
-    private static readonly TimeSpan s_maxSilence = TimeSpan.FromMinutes(3);
-
     private readonly SemaphoreSlim _done = new(0);
-    private long _messages;
 
     public List<ITestCase> Found { get; } = [];
 
-    /// <summary>Waits for the end of a discovery or a run. If the tests hang, it ends the process.</summary>
-    public void Wait()
-    {
-        for (var seen = -1L; !_done.Wait(s_maxSilence); seen = Interlocked.Read(ref _messages))
-            if (seen == Interlocked.Read(ref _messages))
-                Environment.Exit(1);
-    }
+    /// <summary>Waits for the end of a discovery or a run.</summary>
+    public void Wait() => _done.Wait();
 
     public bool OnMessage(IMessageSinkMessage message)
     {
-        Interlocked.Increment(ref _messages);
         switch (message)
         {
             case ITestCaseDiscoveryMessage found: Found.Add(found.TestCase); break;

@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
+using ActorQuorum.Chaos.Pressure;
 
 namespace ActorQuorum.Chaos.Platforms;
 
@@ -12,9 +14,12 @@ internal sealed class WineSuite(string directory, string runner, string causesFi
     private const int MaxStarts = 100;
     private const int DetailChars = 600;
 
+    private static readonly TimeSpan s_maxSilence = TimeSpan.FromMinutes(3);
+
     /// <exception cref="BrokenPromiseException">A test fails for another reason.</exception>
     public async Task RunAsync(IEnumerable<string> assemblies)
     {
+        SmallDisk.Run("sh", "-c", "wineserver -k; wineserver -w");
         File.Copy(Path.Combine(runner, $"{RunnerName}.exe"), Path.Combine(runner, "dotnet.exe"), overwrite: true);
         Environment.SetEnvironmentVariable("WINEPATH", $"Z:{runner}");
         Environment.SetEnvironmentVariable("DOTNET_HOST_PATH", null);
@@ -34,6 +39,26 @@ internal sealed class WineSuite(string directory, string runner, string causesFi
             throw new BrokenPromiseException($"{failures[null].Count()} tests fail for no known reason. {directory} has all results.");
     }
 
+    /// <summary>
+    /// Wine's server can die, which freezes the runner. A crashed runner can leave nodes behind. So each start has its own server, in a
+    /// process namespace that ends with it.
+    /// </summary>
+    private static async Task RunUntilSilentAsync(string folder, string name, string results)
+    {
+        var launcher = new Launcher(folder, "unshare", "--pid", "--kill-child", "--mount-proc", "sh", "-c", "wine \"$@\"; exit", "sh");
+        using var process = launcher.Start([$"{RunnerName}.exe", name, $"Z:{results}"], _ => { });
+        process.CloseInput();
+        var silence = Stopwatch.StartNew();
+        var seenAt = File.GetLastWriteTimeUtc(results);
+        while (!process.HasExited && silence.Elapsed < s_maxSilence)
+        {
+            await Task.Delay(TimeSpan.FromSeconds(1));
+            var writtenAt = File.GetLastWriteTimeUtc(results);
+            if (writtenAt != seenAt) silence.Restart();
+            seenAt = writtenAt;
+        }
+    }
+
     /// <summary>The runner takes the place of the test project's own program, so it gets the same dependencies and settings.</summary>
     private async Task<IEnumerable<string[]>> RunAsync(string assembly)
     {
@@ -43,14 +68,9 @@ internal sealed class WineSuite(string directory, string runner, string causesFi
         foreach (var extension in (string[])[".deps.json", ".runtimeconfig.json"])
             File.Copy(Path.Combine(folder, name + extension), Path.Combine(folder, RunnerName + extension), overwrite: true);
         var results = Path.Combine(directory, $"{name}.txt");
-
-        // A node can outlive a crashed runner. It must not inherit a pipe, because it would keep it open.
-        var launcher = new Launcher(folder, "sh", "-c", "exec wine \"$@\" >/dev/null 2>&1", "sh", $"{RunnerName}.exe");
         for (var start = 0; start < MaxStarts; start++)
         {
-            using var process = launcher.Start([name, $"Z:{results}"], _ => { });
-            process.CloseInput();
-            await process.WaitForExitAsync(Timeout.InfiniteTimeSpan);
+            await RunUntilSilentAsync(folder, name, results);
 
             // After a crash, Wine's exit code can be 0.
             var lines = File.Exists(results) ? File.ReadLines(results).Select(line => line.Split('\t')).ToList() : [];
