@@ -12,10 +12,12 @@ internal static class WatchTarget
 {
     private static readonly KeyValueStore s_store = StoreTargets.NewStore(withUsers: false);
     private static readonly Node s_node = new();
+    private static readonly WatchRequest s_large = new() { CreateRequest = new() { Key = ByteString.CopyFrom(new byte[3000]) } };
 
     /// <summary>The stream gets each request twice, and sends the answers and events.</summary>
     public static FuzzTarget Requests { get; } = new(
-        "watch requests", [.. SampleMessages.Of(WatchRequest.Descriptor).Select(request => request.ToByteArray())], static bytes =>
+        "watch requests", [.. SampleMessages.Of(WatchRequest.Descriptor).Append(s_large).Select(request => request.ToByteArray())],
+        static bytes =>
     {
         var request = WatchBase.Parse(bytes);
         using var cancellation = new CancellationTokenSource();
@@ -25,7 +27,13 @@ internal static class WatchTarget
         {
             Batches = batches,
         };
-        for (var i = 0; i < 2; i++) stream.EnqueueAsync(request, default).GetAwaiter().GetResult();
+        stream.EnqueueAsync(request, default).GetAwaiter().GetResult();
+
+        // A large request fills the queue, which nothing reads yet. So its repetition must give up.
+        using var patience = new CancellationTokenSource();
+        var repeating = stream.EnqueueAsync(request, patience.Token);
+        patience.Cancel();
+        repeating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
 
         // Everything here completes synchronously, so all responses have been sent when SendAsync returns.
         var output = new WatchOutput(new Client(), PipeWriter.Create(Stream.Null), new ManualTime(), cancellation.Token);
