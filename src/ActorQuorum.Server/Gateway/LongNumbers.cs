@@ -25,7 +25,7 @@ internal static class LongNumbers
                 if (!FieldNames.IsProperty(reader, names) || !reader.Read() || reader.TokenType != JsonTokenType.Number) continue;
                 if (reader.ValueSpan.Length <= MaxExactDigits || reader.ValueSpan.ContainsAny(".eE"u8)) continue;
 
-                // Each pair of quotes belongs to at least 16 bytes, so the buffer never grows.
+                // Quotes add two bytes to a number of at least 16, so the text grows by at most an eighth.
                 output ??= new(json.Length + (json.Length / 8));
                 output.Write(json[copied..(int)reader.TokenStartIndex]);
                 output.Write("\""u8);

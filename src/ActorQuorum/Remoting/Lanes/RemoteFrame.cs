@@ -62,7 +62,7 @@ internal readonly struct RemoteFrame
         return true;
     }
 
-    /// <summary>Returns the number of bytes written. If there is a list, it takes the large payloads.</summary>
+    /// <summary>Returns the number of bytes written. Large payloads go into <paramref name="shared"/>, unless it is null.</summary>
     public int WriteTo(Span<byte> frame, List<SharedPayload>? shared = null)
     {
         var writer = new WireWriter(frame);

@@ -103,7 +103,7 @@ internal sealed class SendBuffer
             bytes = bytes[length..];
         }
 
-        // A short rest leaves together with the end of the frame.
+        // Copy a short remainder, so that one write sends it with the end of the frame.
         Append(bytes.Span);
     }
 
