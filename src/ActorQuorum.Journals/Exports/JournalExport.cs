@@ -97,7 +97,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var record = place.Record;
             var isSameLife = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
-            if ((!isSameLife && chain.Problem is null) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
+            if ((!isSameLife && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
             if (await HasReturnedAsync(place, chain, progress.First - 1, cancellationToken).AnyContext())
                 throw Fail(persistenceId, RecordErrors.Changed());
             await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())

@@ -51,7 +51,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         var isRecorded = formers.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
         foreach (var (part, record, _, last) in formers)
         {
-            var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = true };
+            // If the owner has no record of this delete, it will inherit this one.
+            var needsSnapshot = isRecorded || step.NeedsSnapshot;
+            var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();
             if (!hasRecord && !await TryNoteAsync(place.View, part, cancellationToken).AnyContext()) continue;
             await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();

@@ -27,7 +27,8 @@ internal sealed class IdRecovery
     /// <summary>Reads the record. The actor must have loaded its snapshot.</summary>
     public static async Task<IdRecovery> BeginAsync(JournalRouter router, Incarnation actor, CancellationToken cancellationToken)
     {
-        var reader = new ChainReader(router, isUrgent: true);
+        long? snapshotAt = actor.HasSoughtSnapshot ? actor.Snapshot?.SequenceNr ?? 0 : null;
+        var reader = new ChainReader(router, isUrgent: true) { SnapshotAt = snapshotAt };
         var place = (await reader.FindAsync(KeyName.Of(actor.PersistenceId), cancellationToken).AnyContext()).RequireNotErasing();
         var recovery = new IdRecovery(reader, place, actor);
         await recovery.CheckSnapshotAsync(cancellationToken).AnyContext();

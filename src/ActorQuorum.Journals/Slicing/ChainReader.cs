@@ -11,6 +11,9 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// <summary>Whether reading passes over events that an earlier cluster has lost.</summary>
     public bool ToleratesHoles { get; init; }
 
+    /// <summary>The last event of the snapshot that the events must continue, or null if they need not give a whole state.</summary>
+    public long? SnapshotAt { get; init; }
+
     public Task<IdPlace> FindAsync(KeyName id, CancellationToken cancellationToken) =>
         IdPlace.FindAsync(router, id, isUrgent, cancellationToken);
 
@@ -31,8 +34,16 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         IdPlace place, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
-        if (chain.Problem is { } problem && !ToleratesHoles)
-            throw await ReadAgainAsync(place, from, cancellationToken).AnyContext() is null ? RecordErrors.Changed() : problem;
+        while (FindObstacle(chain) is { } problem && !ToleratesHoles)
+        {
+            // A delete between the reads of two clusters looks like a loss.
+            var now = await FindAsync(place.Id, cancellationToken).AnyContext();
+            if (HasSameEvents(place.Record, now.Record, from)) throw problem;
+            if (SnapshotAt is not null || now.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
+            from = now.Record.DeletedTo + 1;
+            chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
+        }
+
         await foreach (var page in ReadAsync(place.Id, chain, cancellationToken).AnyContext()) yield return page;
     }
 
@@ -60,10 +71,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// <summary>Reads a record again. Returns null unless its events from a number on are the same, apart from new ones.</summary>
     public async Task<IdRecord?> ReadAgainAsync(IdPlace place, long from, CancellationToken cancellationToken)
     {
-        var before = place.Record;
         var now = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
-        var hasLostSome = now.IsErasing || now.Head < before.Head || (now.DeletedTo != before.DeletedTo && now.DeletedTo >= from);
-        return hasLostSome || now.Writer != before.Writer ? null : now;
+        return HasSameEvents(place.Record, now, from) ? now : null;
     }
 
     /// <summary>Whether the snapshot that replaces the deleted events is missing by no fault, because somebody has deleted it.</summary>
@@ -87,7 +96,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     {
         if (wanted.IsIn(place.Record) is { } known) return known;
         var chain = await FindChainAsync(place, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
-
+        if (chain is { OnlyNeedsSnapshot: true, Stretches: [var holder] }) return wanted.IsIn(holder.Record) != false;
         if (chain.Problem is not null)
         {
             // The event may have just been deleted. And the record of a moved id can lack the mark that would have confirmed it.
@@ -107,6 +116,14 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         await FindChainAsync(place, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Stretches: [var only] }
             ? await GetReader(only.Part).FindOffsetAsync(place.Id, sequenceNr).AnyContext()
             : null;
+
+    private static bool HasSameEvents(IdRecord before, IdRecord now, long from)
+    {
+        var hasLostSome = now.IsErasing || now.Head < before.Head || (now.DeletedTo != before.DeletedTo && now.DeletedTo >= from);
+        return !hasLostSome && now.Writer == before.Writer;
+    }
+
+    private QuorumException? FindObstacle(EventChain chain) => chain.HasLoss || SnapshotAt < chain.LostTo ? chain.Problem : null;
 
     private EventReader GetReader(JournalPart part) => new(new(part.GetStore(isUrgent)), router.Keys);
 }

@@ -12,6 +12,14 @@ internal readonly record struct Stretch(JournalPart Part, IdRecord Record, long 
 /// <param name="Problem">Why the events do not give a true state, or null.</param>
 internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, QuorumException? Problem = null)
 {
+    /// <summary>
+    /// Whether the events were deleted in a cluster whose record has not reached the next one. That needs no restore, so it is a problem
+    /// only for a reader that lacks the snapshot.
+    /// </summary>
+    public bool OnlyNeedsSnapshot { get; init; }
+
+    public bool HasLoss => Problem is not null && !OnlyNeedsSnapshot;
+
     /// <summary>Asks an earlier cluster only if it has some of the wanted events.</summary>
     public static async Task<EventChain> FindAsync(
         JournalRouter router, IdPlace place, long from, long to, bool isUrgent, CancellationToken cancellationToken)
@@ -19,8 +27,11 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
         var (view, part, id, record) = place;
         var formers = new Queue<JournalPart>(view.GetChain(id).SkipWhile(next => next != place.Part).Skip(1));
         var chain = new EventChain([]);
+        var knownDeletedTo = from - 1;
         while (from <= to)
         {
+            knownDeletedTo = Math.Max(knownDeletedTo, record.DeletedTo);
+            var hasArrived = record.Earlier is not null;
             var earlier = record.Earlier ?? (formers.Count > 0 ? await ReadListedAsync().AnyContext() : null);
             var earlierHead = earlier?.Head ?? 0;
             if (earlierHead < to) chain.Stretches.Insert(0, new(part, record, Math.Max(from, earlierHead + 1), to));
@@ -32,14 +43,15 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
                 // A cluster that is only behind still has the first events.
                 var isBehind = record.Head < earlier.Head && (earlier with { Head = record.Head, Writer = 0 }).AreIn(record);
                 var hole = ClusterErrors.Hole(asked, isBehind ? Math.Max(from, record.Head + 1) : from, to);
-                if (chain.Problem is null) chain = chain with { LostTo = to, Problem = hole };
+                if (!chain.HasLoss) chain = new(chain.Stretches, Math.Max(chain.LostTo, to), hole);
                 if (!isBehind || record.Head == 0) break;
             }
-            else if (record.NeedsSnapshot && record.DeletedTo >= Math.Max(from, place.Record.DeletedTo + 1) && chain.Problem is null)
+            else if (record.NeedsSnapshot && record.DeletedTo > knownDeletedTo && !chain.HasLoss)
             {
                 // Each later cluster that has owned the id could have had the replacement.
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
-                chain = chain with { LostTo = record.DeletedTo, Problem = ClusterErrors.LostReplacement(suspects, part) };
+                var problem = hasArrived ? ClusterErrors.LostReplacement(suspects, part) : RecordErrors.MissingSnapshot(record.DeletedTo);
+                chain = new(chain.Stretches, record.DeletedTo, problem) { OnlyNeedsSnapshot = !hasArrived };
             }
         }
 

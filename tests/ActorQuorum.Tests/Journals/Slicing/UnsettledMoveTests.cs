@@ -1,0 +1,94 @@
+using ActorQuorum.Journals.Slicing;
+
+namespace ActorQuorum.Tests.Journals.Slicing;
+
+/// <summary>An actor can continue in a new cluster before its record arrives. Its earlier deletes must not look like a loss.</summary>
+public sealed class UnsettledMoveTests : ActorsRig
+{
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(1, false)]
+    [InlineData(0, true)]
+    public async Task An_actor_recovers_from_the_snapshot_that_has_replaced_its_events(int keptEvents, bool movesAgain)
+    {
+        var actor = await PersistAsync(1, 2);
+        await actor.SnapshotAsync(keptEvents);
+        await AddWithoutRecordsAsync("b", relieves: "first");
+        await actor.PersistAsync([1, 2, 3]);
+        if (movesAgain) await Rig.AddAsync("c", relieves: "b");
+
+        (await RecoverAsync()).ShouldBe([1, 2, 3]);
+        (await QueryAsync()).ShouldBe(keptEvents == 0 ? [3] : [2, 3]);
+    }
+
+    [Fact]
+    public async Task A_delete_that_the_middle_cluster_has_recorded_is_no_loss()
+    {
+        var actor = await PersistAsync(1, 2);
+        await Rig.AddAsync("b");
+        await actor.PersistAsync([1, 2, 3]);
+        await Rig.Start().DeleteAsync(Id, 1);
+        await AddWithoutRecordsAsync("c", relieves: "b");
+        await actor.PersistAsync([1, 2, 3, 4]);
+
+        (await RecoverAsync()).ShouldBe([2, 3, 4]);
+        (await QueryAsync()).ShouldBe([2, 3, 4]);
+    }
+
+    [Fact]
+    public async Task A_delete_without_a_snapshot_is_no_loss_if_only_the_former_cluster_has_records()
+    {
+        var actor = await PersistAsync(1, 2);
+        Rig["b"].KnowsRecords = false;
+        await Rig.AddAsync("b");
+        await actor.PersistAsync([1, 2, 3]);
+        await Rig.Start().DeleteAsync(Id, 1);
+        (await RecoverAsync()).ShouldBe([2, 3]);
+
+        Rig["b"].KnowsRecords = true;
+        await new RecordMover(Connect().Journal).SettleAsync(default);
+        (await RecoverAsync()).ShouldBe([2, 3]);
+    }
+
+    [Fact]
+    public async Task A_recovery_fails_if_a_restore_to_that_time_has_lost_the_snapshot()
+    {
+        var actor = await PersistAsync(1, 2);
+        await AddWithoutRecordsAsync("b", relieves: "first");
+        await actor.PersistAsync([1, 2, 3]);
+        var backup = SaveBackup("b");
+        await actor.SnapshotAsync(keptEvents: 0);
+
+        await RestoreAsync("b", backup);
+
+        (await FailAsync(RecoverAsync())).ShouldStartWith("the events up to 2 are deleted, and the snapshot that replaced them is missing");
+    }
+
+    [Fact]
+    public async Task A_query_passes_over_events_that_are_deleted_between_its_reads_of_two_clusters()
+    {
+        await PersistAsync(1, 2);
+        await Rig.AddAsync("b");
+        await PersistAsync(3);
+        var reader = Rig.Start();
+        await reader.RecoverAsync(Id);
+        Rig["first"].BeforeRead = _ =>
+        {
+            Rig["first"].BeforeRead = _ => Task.CompletedTask;
+            return Rig.Start().DeleteAsync(Id, 1);
+        };
+
+        (await QueryAsync(reader)).ShouldBe([2, 3]);
+    }
+
+    private async Task AddWithoutRecordsAsync(string name, string relieves)
+    {
+        Rig[name].KnowsRecords = false;
+        await Rig.AddAsync(name, relieves);
+        Rig[name].KnowsRecords = true;
+    }
+
+    private async Task<long[]> QueryAsync(JournalProcess? reader = null) =>
+        await (reader ?? Rig.Start()).Queries.ByPersistenceIdAsync(Id, 1, long.MaxValue)
+            .SelectMany(page => page).Select(found => found.Event.SequenceNr).ToArrayAsync();
+}
