@@ -120,6 +120,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var isOvertaken = later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             place = later;
             if (isOvertaken) continue;
+            var missingTo = progress.First == 0 ? record.Head : progress.First - 1;
+            if (chain.Problem is null && missingTo > Math.Max(record.DeletedTo, progress.NewestSnapshot)
+                && await DeleteNotes.FindLossAsync(place.View, place.Id, cancellationToken).AnyContext() is { } loss)
+                chain = new(chain.Stretches, missingTo, loss);
             if (Describe(persistenceId, record, chain, progress) is { } last) yield return last;
             yield break;
         }

@@ -31,6 +31,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
                 throw new StaleRouteException();
             }
 
+            place = await new RecordMover(router).CompleteAsync(place, cancellationToken).AnyContext();
             await DeleteAsync(place, to, cancellationToken).AnyContext();
             return true;
         },

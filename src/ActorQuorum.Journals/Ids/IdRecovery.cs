@@ -27,8 +27,7 @@ internal sealed class IdRecovery
     /// <summary>Reads the record. The actor must have loaded its snapshot.</summary>
     public static async Task<IdRecovery> BeginAsync(JournalRouter router, Incarnation actor, CancellationToken cancellationToken)
     {
-        long? snapshotAt = actor.HasSoughtSnapshot ? actor.Snapshot?.SequenceNr ?? 0 : null;
-        var reader = new ChainReader(router, isUrgent: true) { SnapshotAt = snapshotAt };
+        var reader = new ChainReader(router, isUrgent: true) { SnapshotAt = actor.Snapshot?.SequenceNr ?? 0 };
         var place = (await reader.FindAsync(KeyName.Of(actor.PersistenceId), cancellationToken).AnyContext()).RequireNotErasing();
         var recovery = new IdRecovery(reader, place, actor);
         await recovery.CheckSnapshotAsync(cancellationToken).AnyContext();

@@ -96,7 +96,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     {
         if (wanted.IsIn(place.Record) is { } known) return known;
         var chain = await FindChainAsync(place, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
-        if (chain is { OnlyNeedsSnapshot: true, Stretches: [var holder] }) return wanted.IsIn(holder.Record) != false;
+        if (chain.UnmovedRecord is { } unmoved) return wanted.IsIn(unmoved) != false;
         if (chain.Problem is not null)
         {
             // The event may have just been deleted. And the record of a moved id can lack the mark that would have confirmed it.

@@ -13,12 +13,12 @@ internal readonly record struct Stretch(JournalPart Part, IdRecord Record, long 
 internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, QuorumException? Problem = null)
 {
     /// <summary>
-    /// Whether the events were deleted in a cluster whose record has not reached the next one. That needs no restore, so it is a problem
+    /// The record that has the delete, if it has not reached the next cluster. That needs no restore, so it is a problem
     /// only for a reader that lacks the snapshot.
     /// </summary>
-    public bool OnlyNeedsSnapshot { get; init; }
+    public IdRecord? UnmovedRecord { get; init; }
 
-    public bool HasLoss => Problem is not null && !OnlyNeedsSnapshot;
+    public bool HasLoss => Problem is not null && UnmovedRecord is null;
 
     /// <summary>Asks an earlier cluster only if it has some of the wanted events.</summary>
     public static async Task<EventChain> FindAsync(
@@ -51,7 +51,7 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
                 // Each later cluster that has owned the id could have had the replacement.
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
                 var problem = hasArrived ? ClusterErrors.LostReplacement(suspects, part) : RecordErrors.MissingSnapshot(record.DeletedTo);
-                chain = new(chain.Stretches, record.DeletedTo, problem) { OnlyNeedsSnapshot = !hasArrived };
+                chain = new(chain.Stretches, record.DeletedTo, problem) { UnmovedRecord = hasArrived ? null : record };
             }
         }
 

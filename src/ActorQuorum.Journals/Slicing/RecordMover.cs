@@ -68,6 +68,19 @@ internal sealed class RecordMover(JournalRouter router)
         return await view.GetOwner(id).TryChangeAsync(arrival, cancellationToken).AnyContext() is not null;
     }
 
+    /// <summary>Adds the earlier deletes to the record of an id that was continued before its record arrived.</summary>
+    public async Task<IdPlace> CompleteAsync(IdPlace place, CancellationToken cancellationToken)
+    {
+        var (view, part, id, record) = place;
+        var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
+        if (!isMoving || !place.IsAtOwner || record.Earlier is not null) return place;
+        var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
+        var (listed, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        if (Head.DecodeEarlier(listed) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return place;
+        var now = await IdPlace.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
+        return now.Record.CreatedAt == record.CreatedAt ? now : throw new StaleRouteException();
+    }
+
     private Task<bool> SettleAsync(int cluster, CancellationToken cancellationToken) => router.RunAsync(
         async view =>
         {
@@ -165,6 +178,10 @@ internal sealed class RecordMover(JournalRouter router)
             record = record with { IsSnapshotBeside = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || note is not null };
         }
 
+        // A cluster without records has only a note of its deletes, and a restore can have lost their snapshot.
+        if (record is { DeletedTo: > 0, NeedsSnapshot: false }
+            && await DeleteNotes.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
+            record = record with { NeedsSnapshot = true };
         if (record.Earlier?.Head == record.Head) return (persistenceId, record);
 
         var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();

@@ -70,6 +70,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         if (doomed.MaxBy(listed => listed.SequenceNr) is not { } newest) return;
         var journal = actor?.Journal ?? (newest.Manifest.Basis is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
         var place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+        place = await new RecordMover(journal).CompleteAsync(place, cancellationToken).AnyContext();
         var deletedTo = place.Record.DeletedTo;
         if (!place.Record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };

@@ -1,4 +1,6 @@
+using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 
@@ -62,6 +64,54 @@ public sealed class UnsettledMoveTests : ActorsRig
         await RestoreAsync("b", backup);
 
         (await FailAsync(RecoverAsync())).ShouldStartWith("the events up to 2 are deleted, and the snapshot that replaced them is missing");
+    }
+
+    [Fact]
+    public async Task A_snapshot_from_before_two_moves_is_used()
+    {
+        var actor = await PersistAsync(1, 2);
+        await actor.SnapshotAsync(keptEvents: 0);
+        await Rig.AddAsync("b");
+        await actor.PersistAsync([1, 2, 3]);
+        await AddWithoutRecordsAsync("c", relieves: "b");
+        await actor.PersistAsync([1, 2, 3, 4]);
+
+        (await RecoverAsync()).ShouldBe([1, 2, 3, 4]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_record_that_arrives_asks_for_no_snapshot_that_the_id_has_given_up(bool hadSnapshot)
+    {
+        var actor = await PersistAsync(1, 2);
+        if (hadSnapshot) await actor.SnapshotAsync(keptEvents: 0);
+        await AddWithoutRecordsAsync("b", relieves: "first");
+        await actor.PersistAsync([1, 2, 3]);
+        if (hadSnapshot) await new SnapshotDeleter(Connect().Snapshots, Id, actor: null).DeleteAsync(SnapshotCriteria.All, default);
+        else await Rig.Start().DeleteAsync(Id, 2);
+
+        await new RecordMover(Connect().Journal).SettleAsync(default);
+
+        (await RecoverAsync()).ShouldBe([3]);
+    }
+
+    [Fact]
+    public async Task An_export_and_a_settled_record_show_what_a_cluster_without_records_has_lost()
+    {
+        var actor = await PersistAsync(1, 2);
+        Rig["b"].KnowsRecords = false;
+        await Rig.AddAsync("b");
+        await actor.PersistAsync([1, 2, 3]);
+        var backup = SaveBackup("b");
+        await actor.SnapshotAsync(keptEvents: null);
+        await Rig.Start().DeleteAsync(Id, 1);
+        await RestoreAsync("b", backup);
+
+        var tool = Connect();
+        (await new JournalExport(tool.Journal, tool.Snapshots).ReadAllAsync(default).ToListAsync())[^1].ShouldBeOfType<ExportedLoss>();
+        await new RecordMover(tool.Journal).SettleAsync(default);
+        (await FailAsync(RecoverAsync())).ShouldContain("the snapshot that replaced them is missing");
     }
 
     [Fact]
