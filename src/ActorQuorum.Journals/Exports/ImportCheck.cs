@@ -36,6 +36,9 @@ internal sealed class ImportedId(IdPlace place)
 
     public long Checksum { get; set; }
 
+    /// <summary>The last event up to which the file continues the journal without a gap.</summary>
+    public long ContinuedTo { get; set; } = place.Record.Head;
+
     public bool HasGap { get; set; }
 
     public List<long> Snapshots => field ??= [];
@@ -86,6 +89,13 @@ internal sealed class ImportCheck(ChainReader reader)
                     line, $"would leave a hole, because the journal ends at event {id.Head}. Import the earlier events too");
             }
 
+            // A delete has overtaken the export. Only a new id gets the record that puts a snapshot in the place of those events.
+            if (id.ContinuedTo < id.DeletedTo)
+            {
+                throw new InvalidLineException(
+                    id.Record!, $"would leave a hole, because the file lacks the deleted event {id.ContinuedTo + 1}. Erase the id first");
+            }
+
             if (!id.IsOwn && !await ContinuesAsync(id, cancellationToken).AnyContext())
                 throw new InvalidLineException(line, "does not continue the events in the journal. To replace them, erase the id first");
         }
@@ -114,6 +124,7 @@ internal sealed class ImportCheck(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
+                if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;
                 break;

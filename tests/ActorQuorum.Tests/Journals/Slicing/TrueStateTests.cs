@@ -57,6 +57,34 @@ public sealed class TrueStateTests : ActorsRig
     }
 
     [Fact]
+    public async Task An_export_that_a_delete_has_overtaken_continues_no_id_across_the_gap()
+    {
+        var actor = await PersistAsync(1);
+        var backup = SaveBackup("first");
+        var tool = Connect();
+        List<ExportItem> items = [];
+        await foreach (var item in new JournalExport(tool.Journal, tool.Snapshots).ReadIdAsync(Id, default))
+        {
+            items.Add(item);
+            if (items.Count > 1) continue;
+            await actor.PersistAsync([1, 2]);
+            await actor.SnapshotAsync(keptEvents: 0);
+            await actor.PersistAsync([1, 2, 3]);
+        }
+
+        Rig["first"] = backup;
+        tool = Connect();
+        (await Should.ThrowAsync<InvalidLineException>(ImportAsync)).Message.ShouldContain("lacks the deleted event 2");
+        (await RecoverAsync()).ShouldBe([1]);
+
+        await tool.EraseAsync(Id, default);
+        await ImportAsync();
+        (await RecoverAsync()).ShouldBe([1, 2, 3]);
+
+        Task ImportAsync() => new JournalImport(tool.Journal, tool.Snapshots, () => items).RunAsync(default);
+    }
+
+    [Fact]
     public async Task A_restore_that_loses_a_snapshot_under_its_own_prefix_fails_the_recovery()
     {
         Keys = [TestEvents.Keys, new("snapshots")];
