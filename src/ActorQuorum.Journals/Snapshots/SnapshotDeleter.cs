@@ -48,7 +48,8 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
         var condition = kept?.IsIn(part) == true ? Txn.CreatedAt(part.Keys.Snapshot(_id, kept.SequenceNr), kept.CreatedAt) : null;
         if (kept is not null && condition is null) await kept.RequireAsync(_id, cancellationToken).AnyContext();
-        if (part != owner && !isSettled) await DeleteNotes.WriteAsync(view, part, _id, cancellationToken).AnyContext();
+        if (part != owner && (!isSettled || await IsSnapshotBesideAsync(view, part, cancellationToken).AnyContext()))
+            await DeleteNotes.WriteAsync(view, part, _id, cancellationToken).AnyContext();
         foreach (var listed in doomed)
         {
             var isDeleted = await snapshots.Open(part).TryDeleteAsync(_id, listed, condition, cancellationToken).AnyContext();
@@ -61,6 +62,13 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         if (await reads.Reader.FindFirstAsync(part.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
         var release = new IdRelease(_id, place.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
         await owner.TryChangeAsync(release, cancellationToken).AnyContext();
+    }
+
+    /// <summary>A restore can undo what a move has changed in the former record. Then only a note shows why its snapshot is gone.</summary>
+    private async Task<bool> IsSnapshotBesideAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
+    {
+        var reads = await ConfirmedReads.OpenAsync(_router, view, former, isUrgent: false, cancellationToken).AnyContext();
+        return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotBeside;
     }
 
     /// <summary>Tells the record if the snapshots that replace its deleted events all go.</summary>

@@ -67,6 +67,25 @@ public sealed class UnsettledMoveTests : ActorsRig
     }
 
     [Fact]
+    public async Task A_lost_snapshot_is_noticed_after_both_clusters_were_restored_to_that_time()
+    {
+        var actor = await PersistAsync(1, 2);
+        await actor.SnapshotAsync(keptEvents: 0);
+        var first = SaveBackup("first");
+        await AddWithoutRecordsAsync("b", relieves: "first");
+        await actor.PersistAsync([1, 2, 3]);
+        var second = SaveBackup("b");
+        await new RecordMover(Connect().Journal).SettleAsync(default);
+        await RestoreAsync("first", first);
+        await (await PersistAsync()).SnapshotAsync(keptEvents: 0);
+
+        await RestoreAsync("b", second);
+        await new RecordMover(Connect().Journal).SettleAsync(default);
+
+        (await FailAsync(RecoverAsync())).ShouldContain("the snapshot that replaced them is missing");
+    }
+
+    [Fact]
     public async Task A_snapshot_from_before_two_moves_is_used()
     {
         var actor = await PersistAsync(1, 2);
