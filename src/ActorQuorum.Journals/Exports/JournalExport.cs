@@ -117,7 +117,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             }
 
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
-            var isOvertaken = later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
+            var hasMoved = later.Part.Name != place.Part.Name;
+            var isOvertaken = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             place = later;
             if (isOvertaken) continue;
             var missingTo = progress.First == 0 ? record.Head : progress.First - 1;

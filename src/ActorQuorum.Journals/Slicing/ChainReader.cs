@@ -71,7 +71,10 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// <summary>Reads a record again. Returns null unless its events from a number on are the same, apart from new ones.</summary>
     public async Task<IdRecord?> ReadAgainAsync(IdPlace place, long from, CancellationToken cancellationToken)
     {
-        var now = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
+        var (_, part, _, now) = await FindAsync(place.Id, cancellationToken).AnyContext();
+
+        // If a writer has continued the id in another cluster, its record there can lack a delete that came before.
+        if (part.Name != place.Part.Name && now.Head != place.Record.Head) return null;
         return HasSameEvents(place.Record, now, from) ? now : null;
     }
 

@@ -85,16 +85,23 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         JournalView view, string persistenceId, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
-        for (var attempt = 1; ; attempt++)
+        Guid? incomplete = null;
+        for (var attempt = 0; attempt < MaxLoadAttempts; attempt++)
         {
             if (await FindAsync(view, id, criteria, cancellationToken).AnyContext() is not var (part, sequenceNr, createdAt, _, manifest))
                 return null;
             if (await Open(part).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
                 return (ToKnown(view.Parts.IndexOf(part), sequenceNr, createdAt, manifest), payload);
-            if (attempt < MaxLoadAttempts) continue;
-            throw new InvalidDataException(
-                $"Snapshot {sequenceNr} of '{persistenceId}' is incomplete: delete it, or restore it from a backup.");
+            if (manifest.Upload == incomplete)
+            {
+                throw new InvalidDataException(
+                    $"Snapshot {sequenceNr} of '{persistenceId}' is incomplete: delete it, or restore it from a backup.");
+            }
+
+            incomplete = manifest.Upload;
         }
+
+        throw new QuorumException(QuorumError.Refused, "another writer keeps replacing the snapshots of this id. Try again");
     }
 
     /// <summary>

@@ -57,6 +57,22 @@ public sealed class TrueStateTests : ActorsRig
     }
 
     [Fact]
+    public async Task A_large_snapshot_that_is_replaced_during_each_load_is_not_called_damaged()
+    {
+        var actor = await PersistAsync([.. Enumerable.Range(1, 20)]);
+        var isSaving = false;
+        Rig["first"].BeforeRead = async _ =>
+        {
+            if (isSaving) return;
+            isSaving = true;
+            await actor.SnapshotAsync(keptEvents: null);
+            isSaving = false;
+        };
+
+        (await FailAsync(RecoverAsync())).ShouldStartWith("another writer keeps replacing the snapshots");
+    }
+
+    [Fact]
     public async Task An_export_that_a_delete_has_overtaken_continues_no_id_across_the_gap()
     {
         var actor = await PersistAsync(1);

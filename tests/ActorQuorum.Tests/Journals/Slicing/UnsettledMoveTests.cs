@@ -1,4 +1,5 @@
 using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 
@@ -83,6 +84,23 @@ public sealed class UnsettledMoveTests : ActorsRig
         await new RecordMover(Connect().Journal).SettleAsync(default);
 
         (await FailAsync(RecoverAsync())).ShouldContain("the snapshot that replaced them is missing");
+    }
+
+    [Fact]
+    public async Task A_recovery_fails_if_a_delete_and_a_move_overtake_it()
+    {
+        var actor = await PersistAsync(1, 2);
+        await Rig.AddAsync("b");
+        await actor.PersistAsync([1, 2, 3]);
+        await actor.SnapshotAsync(keptEvents: 0);
+        await actor.PersistAsync([1, 2, 3, 4]);
+        var recovery = await IdRecovery.BeginAsync(Connect().Journal, new(Id), default);
+
+        await actor.SnapshotAsync(keptEvents: 0);
+        await AddWithoutRecordsAsync("c", relieves: "b");
+        await actor.PersistAsync([1, 2, 3, 4, 5]);
+
+        (await FailAsync(recovery.ReplayAsync(4, 4, default).ToListAsync().AsTask())).ShouldStartWith("another writer has deleted");
     }
 
     [Fact]
