@@ -21,7 +21,7 @@ switch ($Target) {
     'build'   { dotnet build ActorQuorum.sln -c Release -p:RunAnalyzers=true }
     'test'    { dotnet test ActorQuorum.sln }
     'test-slow' {
-        dotnet test ActorQuorum.sln --filter Length=long
+        dotnet test ActorQuorum.sln --filter 'Length=medium|Length=long'
         $status = $LASTEXITCODE
         foreach ($project in 'Formats', 'EndToEnd', 'Mutants', 'Browser') {
             dotnet test "tests/ActorQuorum.${project}.Tests"

@@ -28,7 +28,7 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
-      - run: dotnet test ActorQuorum.sln
+      - run: dotnet test ActorQuorum.sln --filter 'Length!=long'
 
   standalone:
     strategy:

@@ -7,6 +7,7 @@ public sealed class LeaseMajorityTests
 {
     /// <summary>With other lease implementations, this scenario shuts down the whole cluster (Akka.Management #3397).</summary>
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Exactly_one_side_survives_a_partition_even_if_the_quorum_loses_its_leader_at_the_same_time()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

@@ -11,6 +11,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Clusters;
 public sealed class QuorumSingletonTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_quorum_singleton_follows_the_leader_and_all_nodes_reach_it()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

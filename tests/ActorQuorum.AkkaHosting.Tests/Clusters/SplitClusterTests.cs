@@ -42,6 +42,7 @@ public sealed class SplitClusterTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_sharded_entity_stays_unique_during_a_split_brain_and_all_shards_share_one_keep_alive()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -8,6 +8,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Discovery;
 public sealed class FoundingTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Processes_that_all_find_no_cluster_form_one()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

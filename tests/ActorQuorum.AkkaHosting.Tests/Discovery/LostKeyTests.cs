@@ -59,6 +59,7 @@ public sealed class LostKeyTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_member_that_wakes_from_a_long_pause_cannot_win_a_partition_and_stops()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -117,6 +118,7 @@ public sealed class LostKeyTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_process_stops_if_its_contact_ends_before_the_join_is_complete()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

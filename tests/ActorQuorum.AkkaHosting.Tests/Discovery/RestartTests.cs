@@ -6,6 +6,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Discovery;
 public sealed class RestartTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task After_a_crash_of_all_members_one_cluster_forms_when_their_keys_have_expired()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -23,6 +24,7 @@ public sealed class RestartTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Processes_that_start_during_a_partition_wait_for_the_running_cluster()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -39,6 +41,7 @@ public sealed class RestartTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_process_skips_a_dead_member_and_keys_that_are_not_members()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -55,6 +58,7 @@ public sealed class RestartTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_process_that_gave_up_its_key_ignores_a_late_welcome()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

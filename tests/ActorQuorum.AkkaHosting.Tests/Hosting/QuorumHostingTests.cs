@@ -29,6 +29,7 @@ public sealed class QuorumHostingTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Health_checks_report_readiness_and_leadership()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);

@@ -10,6 +10,7 @@ public sealed class LeaseRequestTests
     /// Other implementations reported a lease as acquired before it was stored, so a second system could take it (Akka.Management #3402).
     /// </summary>
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_lease_is_granted_only_after_it_is_stored_even_if_requests_and_responses_are_lost()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -38,6 +39,7 @@ public sealed class LeaseRequestTests
     /// resolver would shut down the surviving side.
     /// </summary>
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_dead_holder_does_not_seem_alive_after_elections()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

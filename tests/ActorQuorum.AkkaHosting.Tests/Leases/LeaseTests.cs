@@ -5,6 +5,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Leases;
 public sealed class LeaseTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_lease_belongs_to_one_system_and_not_to_its_address()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -25,6 +25,7 @@ public sealed class LeaseTimeoutTests
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(QuorumError.Overloaded)]
     [InlineData(null)]
     public async Task A_request_times_out_if_only_reads_succeed(QuorumError? error)

@@ -8,6 +8,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Membership;
 public sealed class RemovedMemberTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_downed_member_is_refused_and_stops_even_after_the_winner_has_released_the_lease()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -7,6 +7,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Membership;
 public sealed class ResolverDecisionTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task One_of_three_sides_survives_although_the_winner_loses_its_lease_and_the_cluster_can_restart()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -30,6 +31,7 @@ public sealed class ResolverDecisionTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_resolver_that_still_holds_its_lease_records_the_next_partition_too()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);
@@ -52,6 +54,7 @@ public sealed class ResolverDecisionTests
 
     /// <summary>A refused resolver downs every member that it can reach.</summary>
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_downed_member_that_still_reaches_a_survivor_leaves_before_it_is_refused()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

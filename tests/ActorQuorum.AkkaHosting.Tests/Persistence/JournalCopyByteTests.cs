@@ -71,6 +71,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_event_that_is_too_large_is_named_and_can_be_skipped()
     {
         await using var plugins = Start();
@@ -126,6 +127,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_id_whose_deleted_events_no_snapshot_replaces_is_counted()
     {
         await using var plugins = Start();

@@ -30,6 +30,7 @@ public sealed class JournalCopyObjectTests(SharedNode shared) : IDisposable
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData("default")]
     [InlineData("binding")]
     [InlineData("plugin")]
@@ -76,6 +77,7 @@ public sealed class JournalCopyObjectTests(SharedNode shared) : IDisposable
 
     /// <summary>Version 0.9 has copied objects.</summary>
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_copy_of_objects_is_continued_unless_it_has_changed_the_bytes()
     {
         await using var plugins = Start();
@@ -146,6 +148,7 @@ public sealed class JournalCopyObjectTests(SharedNode shared) : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task The_snapshot_of_a_state_machine_needs_no_serializer_id()
     {
         await using var plugins = Start();

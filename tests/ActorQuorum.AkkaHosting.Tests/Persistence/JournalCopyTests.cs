@@ -14,6 +14,7 @@ public sealed class JournalCopyTests(SharedNode shared)
     private JournalCopyOptions ToSecond => new() { From = s_quorum, To = PersistencePlugins.Quorum(_second) };
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_SQL_journal_is_copied_into_the_quorum_and_back()
     {
         using SqlJournal oldSql = new("old"), newSql = new("new");

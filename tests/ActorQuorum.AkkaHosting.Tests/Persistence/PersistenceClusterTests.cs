@@ -49,6 +49,7 @@ public sealed class PersistenceClusterTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_burst_beyond_the_limit_of_the_node_waits()
     {
         await using var cluster = new InMemoryCluster(1);
@@ -63,6 +64,7 @@ public sealed class PersistenceClusterTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task The_health_checks_fail_without_a_quorum_embedded_and_on_a_client()
     {
         await using var cluster = await InMemoryCluster.StartAsync(2);

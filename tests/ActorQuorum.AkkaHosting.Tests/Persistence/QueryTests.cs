@@ -74,6 +74,7 @@ public sealed class QueryTests(SharedNode shared) : PluginTestBase(shared)
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Events_of_two_processes_arrive_once_and_in_order()
     {
         await using var other = new PluginSystem(Shared.Store, Plugins.KeyPrefix, NoteSerializer.Settings);

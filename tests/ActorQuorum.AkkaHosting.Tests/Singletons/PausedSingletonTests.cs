@@ -12,6 +12,7 @@ public sealed class PausedSingletonTests
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(21);
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_paused_quorum_singleton_and_its_child_continue_only_if_the_node_is_still_the_leader(bool isStillLeader)
@@ -69,6 +70,7 @@ public sealed class PausedSingletonTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_entity_stops_working_before_its_shard_learns_that_the_lease_is_lost()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -22,6 +22,7 @@ public sealed class SingletonShutdownTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_quorum_singleton_moves_while_its_old_system_is_still_shutting_down()
     {
         await using var quorum = await InMemoryCluster.StartAsync(3);

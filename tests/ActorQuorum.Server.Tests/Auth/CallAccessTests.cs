@@ -152,6 +152,7 @@ public sealed class CallAccessTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Users_can_log_in_without_a_leader()
     {
         var hash = Google.Protobuf.ByteString.CopyFrom(PasswordHash.Create("apple"));

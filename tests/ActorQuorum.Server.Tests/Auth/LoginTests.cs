@@ -9,6 +9,7 @@ namespace ActorQuorum.Server.Tests.Auth;
 public sealed class LoginTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Many_clients_can_log_in_at_once()
     {
         await using var rig = await ServerRig.OpenAsync();

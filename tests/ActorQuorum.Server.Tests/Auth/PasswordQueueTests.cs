@@ -5,6 +5,7 @@ namespace ActorQuorum.Server.Tests.Auth;
 public sealed class PasswordQueueTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Hashes_and_waiting_callers_are_limited_and_a_cancelled_caller_leaves_the_queue()
     {
         var (queue, slots) = (new PasswordQueue(), Math.Max(1, Environment.ProcessorCount / 2));

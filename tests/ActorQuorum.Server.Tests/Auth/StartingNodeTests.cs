@@ -16,6 +16,7 @@ public sealed class StartingNodeTests
     private static readonly WatchRequest s_watch = new() { CreateRequest = new() { Key = s_range.Key } };
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_user_that_the_node_does_not_know_yet_is_not_denied(bool isLocked)
@@ -72,6 +73,7 @@ public sealed class StartingNodeTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_restarted_member_is_unavailable_until_it_has_a_quorum()
     {
         var directory = Directory.CreateTempSubdirectory("actorquorum-restart-");

@@ -111,6 +111,7 @@ public sealed class ClientErrorTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_request_does_not_wait_for_a_login_at_a_node_that_hangs()
     {
         await using var hung = await ServerRig.OpenAsync();

@@ -39,6 +39,7 @@ public sealed class LocalCopyTests
 
     /// <summary>Each transaction gives both halves of a pair the same value.</summary>
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -106,6 +107,7 @@ public sealed class LocalCopyTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task The_copy_of_a_node_without_a_leader_is_stale()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3);

@@ -117,6 +117,7 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_write_moves_to_another_endpoint_if_its_node_hangs_after_applying_it()
     {
         await using HangingServer one = new(_server.Address), other = new(_server.Address);
@@ -164,6 +165,7 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_idle_client_opens_a_new_session_but_a_retry_in_an_expired_one_has_an_unknown_outcome()
     {
         // Other sessions push the client's out.
@@ -237,6 +239,7 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Only_root_calls_a_processor_while_authentication_is_enabled()
     {
         using var json = new JsonClient(_server.Address);

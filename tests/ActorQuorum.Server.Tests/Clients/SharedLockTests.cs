@@ -11,6 +11,7 @@ public sealed class SharedLockTests
 
     /// <summary>After each step, the holders are exactly those of a fair queue.</summary>
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(1, 0)]
     [InlineData(2, 0)]
     [InlineData(3, 2)]

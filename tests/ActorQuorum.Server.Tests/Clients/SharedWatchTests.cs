@@ -68,6 +68,7 @@ public sealed class SharedWatchTests
 
     /// <summary>Readers stall for long enough to be paused, come and go, and lose their connection.</summary>
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -55,6 +55,7 @@ public sealed class ShortWayTests
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_client_moves_to_the_leader_and_away_when_it_fails(bool prefersLeader)

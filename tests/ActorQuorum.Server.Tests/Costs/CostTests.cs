@@ -9,6 +9,7 @@ public sealed class CostTests(ITestOutputHelper output)
     private const string BudgetFile = "tests/ActorQuorum.Server.Tests/Costs/budgets.txt";
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Requests_and_stored_data_stay_within_their_budgets()
     {
         var table = await MeasureAsync();

@@ -12,6 +12,7 @@ public sealed class OverviewServiceTests
     private const string Overview = "/v3/actorquorum/overview";
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Every_member_shows_the_whole_cluster()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
@@ -31,6 +32,7 @@ public sealed class OverviewServiceTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_node_without_a_quorum_still_responds()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3);

@@ -75,6 +75,7 @@ public sealed class MapActorQuorumTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_cross_site_request_is_refused_even_if_the_CORS_policy_allows_any_origin()
     {
         await using var program = await WebProgram.StartAsync(
@@ -110,6 +111,7 @@ public sealed class MapActorQuorumTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Unknown_users_are_refused_and_known_ones_log_in()
     {
         await using var program = await WebProgram.StartAsync();

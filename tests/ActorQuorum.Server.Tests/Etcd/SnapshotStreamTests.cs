@@ -65,6 +65,7 @@ public sealed class SnapshotStreamTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_transfer_ends_with_an_error_when_the_node_needs_the_disk_space()
     {
         await using var rig = await ServerRig.OpenAsync(time: _time);

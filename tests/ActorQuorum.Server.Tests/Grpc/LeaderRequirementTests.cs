@@ -38,6 +38,7 @@ public sealed class LeaderRequirementTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_stream_that_requires_a_leader_survives_a_short_election_and_ends_after_a_long_one()
     {
         var time = new ManualTime();

@@ -39,6 +39,7 @@ public sealed class ClientHostTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_client_is_healthy_without_a_permission_but_not_without_a_connection()
     {
         await using var served = await ServedNode.StartAsync();
@@ -105,6 +106,7 @@ public sealed class ClientHostTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_leader_service_that_keeps_failing_lets_another_replica_try()
     {
         await using var served = await ServedNode.StartAsync();

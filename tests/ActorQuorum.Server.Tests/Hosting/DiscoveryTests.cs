@@ -136,6 +136,7 @@ public sealed class DiscoveryTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_registration_can_follow_the_health_of_its_replica()
     {
         await using var served = await ServedNode.StartAsync();

@@ -87,6 +87,7 @@ public sealed class SettingsTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_start_during_an_outage_fails_clearly_unless_the_settings_are_optional()
     {
         await using var served = await ServedNode.StartAsync();

@@ -53,6 +53,7 @@ public sealed class TestHostTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_connection_string_from_the_tests_configuration_replaces_the_programs()
     {
         await using var configured = await ServedNode.StartAsync();

@@ -48,6 +48,7 @@ public sealed class StartingNodeTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task During_the_replay_a_host_has_not_started_and_probes_and_errors_give_the_progress()
     {
         await WriteLogAsync();

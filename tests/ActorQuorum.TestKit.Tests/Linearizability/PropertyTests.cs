@@ -70,6 +70,7 @@ public sealed class PropertyTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_history_of_several_keys_is_linearizable_if_each_key_is() =>
         Check(RandomHistories.Operations(8, 20, 3, 20), 500, generated =>
         {

@@ -32,6 +32,7 @@ public sealed class RunRecorderTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_recording_has_the_chosen_part_of_the_run()
     {
         using var recording = JsonDocument.Parse(Json(s_options, new(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(2))));
@@ -44,6 +45,7 @@ public sealed class RunRecorderTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_violated_guarantee_is_recorded_with_the_events_before_it()
     {
         var run = new SimulationRun(s_options with { Duration = TimeSpan.FromSeconds(20) });

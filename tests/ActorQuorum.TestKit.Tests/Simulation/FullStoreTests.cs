@@ -13,6 +13,7 @@ public sealed class FullStoreTests
         Should.NotThrow(() => new FullStoreRun(new SimulationOptions { Seed = seed }).Execute());
 
     [Fact]
+    [Trait("Length", "medium")]
     public void An_empty_member_catches_up_although_the_deleted_values_in_the_log_exceed_its_disk()
     {
         var cluster = new SimulatedCluster(3, 1, node => node with { Log = node.Log with { ReserveBytes = 1_000_000 } });

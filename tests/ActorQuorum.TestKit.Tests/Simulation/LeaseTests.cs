@@ -58,6 +58,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Many_keep_alives_need_few_messages_between_nodes()
     {
         var cluster = new SimulatedCluster(3, seed: 4);

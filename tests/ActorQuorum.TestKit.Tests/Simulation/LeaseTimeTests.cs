@@ -29,6 +29,7 @@ public sealed class LeaseTimeTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_keep_alive_restores_the_full_TTL_for_later_leaders()
     {
         var cluster = StartWithLease();

@@ -104,6 +104,7 @@ public sealed class RolloutTests
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(11)]
     [InlineData(12)]
     [InlineData(13)]

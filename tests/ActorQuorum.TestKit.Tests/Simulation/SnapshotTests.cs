@@ -27,6 +27,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_node_starts_from_its_snapshot_and_the_later_entries()
     {
         var cluster = Cluster(seed: 2);
@@ -61,6 +62,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Heartbeats_continue_during_a_snapshot_transfer()
     {
         var cluster = Cluster(seed: 4, rateBytes: 20_000);
@@ -123,6 +125,7 @@ public sealed class SnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_snapshot_that_the_sender_misread_is_rejected_and_requested_again()
     {
         var cluster = Cluster(seed: 12);

@@ -178,6 +178,7 @@ public sealed class PriorityTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_leader_that_an_operator_has_chosen_keeps_the_role_for_a_minute()
     {
         var rig = StartWithFirstAsLeader(9, 5, 1);

@@ -35,6 +35,7 @@ public sealed class PromptAnswerTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void The_regular_renewals_of_many_leases_share_the_heartbeats()
     {
         Grant(1500);

@@ -25,6 +25,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Each_of_three_nodes_accepts_writes_and_reads_and_a_restart_keeps_the_data()
     {
         var members = Members(3);
@@ -53,6 +54,7 @@ public sealed class QuorumNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     [Trait("Row", "RP-5")]
     public async Task A_node_can_be_inspected()
     {

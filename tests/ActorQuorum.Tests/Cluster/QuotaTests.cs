@@ -12,6 +12,7 @@ public sealed class QuotaTests
         new(3, seed: 21, node => node with { Log = node.Log with { QuotaBytes = QuotaBytes, InlineBytes = s_value.Length } });
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Overwriting_a_key_never_reaches_the_quota()
     {
         var leader = _cluster.RunUntilLeader();
@@ -41,6 +42,7 @@ public sealed class QuotaTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_restarted_full_store_accepts_puts_after_deletes()
     {
         _cluster.RunUntilLeader();

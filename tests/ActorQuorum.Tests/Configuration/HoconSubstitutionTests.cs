@@ -56,6 +56,7 @@ public sealed class HoconSubstitutionTests
     public void A_cycle_is_an_error_that_lists_its_steps(string text, string problem) => Fails(text).Message.ShouldContain(problem);
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_long_chain_is_an_error_instead_of_a_stack_overflow()
     {
         var chain = string.Join('\n', Enumerable.Range(0, 50_000).Select(i => $"a{i} = ${{a{i + 1}}}"));

@@ -15,6 +15,7 @@ public sealed class RestoredClusterTests
     private static readonly string[] s_names = ["n1", "n2", "n3"];
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task The_members_form_one_cluster_that_replaces_lost_directories()
     {
         await using var cluster = new DiskCluster(3);

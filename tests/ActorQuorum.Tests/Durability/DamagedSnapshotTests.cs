@@ -43,6 +43,7 @@ public sealed class DamagedSnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_node_that_needs_the_snapshot_does_not_start()
     {
         var image = CreateNodeImage(isCompacted: true);
@@ -57,6 +58,7 @@ public sealed class DamagedSnapshotTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_node_with_a_complete_log_starts_without_the_snapshot()
     {
         var image = CreateNodeImage(isCompacted: false);

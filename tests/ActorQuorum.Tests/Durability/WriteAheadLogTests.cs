@@ -180,6 +180,7 @@ public sealed class WriteAheadLogTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_batch_can_span_segments_and_chunks()
     {
         var rig = new LogRig();

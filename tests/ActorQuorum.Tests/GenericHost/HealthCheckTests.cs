@@ -9,6 +9,7 @@ namespace ActorQuorum.Tests.GenericHost;
 public sealed class HealthCheckTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_node_is_ready_while_it_reaches_a_leader_and_only_one_node_is_the_leader()
     {
         await using var cluster = new InMemoryCluster(3) { ElectionTimeout = Leadership.SteadyTimeout };

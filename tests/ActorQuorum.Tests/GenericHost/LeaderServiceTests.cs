@@ -11,6 +11,7 @@ namespace ActorQuorum.Tests.GenericHost;
 public sealed class LeaderServiceTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_service_runs_on_the_leader_and_stops_before_it_starts_on_the_next_leader()
     {
         // The first leader has two election timeouts to stop the service before the next leader starts it.

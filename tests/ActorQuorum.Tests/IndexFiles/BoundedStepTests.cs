@@ -108,6 +108,7 @@ public sealed class BoundedStepTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Deleted_keys_leave_a_full_disk_when_their_delete_is_compacted()
     {
         Fill(8000);

@@ -12,6 +12,7 @@ public sealed class IndexRepairTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 5)];
 
     [Fact]
+    [Trait("Length", "medium")]
     public void One_damaged_block_costs_about_its_own_keys()
     {
         var rig = new DamagedCluster(seed: 1);

@@ -49,6 +49,7 @@ public sealed class IndexSalvageTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_recovered_node_has_the_readable_keys_their_values_and_the_writes_of_its_log()
     {
         await using var cluster = new UncachedCluster(1);

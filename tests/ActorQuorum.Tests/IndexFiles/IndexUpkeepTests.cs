@@ -92,6 +92,7 @@ public sealed class IndexUpkeepTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Deleted_keys_and_their_values_leave_the_disk()
     {
         Start();

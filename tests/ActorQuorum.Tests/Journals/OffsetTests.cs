@@ -135,6 +135,7 @@ public sealed class OffsetTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Full_and_sparse_epochs_are_read_in_order_and_from_the_end()
     {
         // A transaction keeps the later entries from being shared.

@@ -25,6 +25,7 @@ public sealed class ExpiryTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_lease_that_is_not_renewed_expires_with_its_keys()
     {
         _cluster.RunUntilLeader();

@@ -135,6 +135,7 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_restart_calls_a_command_that_has_failed_again()
     {
         // The running program rejects a backup as its argument.

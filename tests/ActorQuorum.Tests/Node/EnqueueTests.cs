@@ -24,6 +24,7 @@ public sealed class EnqueueTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_unknown_processor_gives_the_same_error_on_every_member()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender, electionTimeout: Leadership.SteadyTimeout);

@@ -6,6 +6,7 @@ namespace ActorQuorum.Tests.Node;
 public sealed class LeaderWorkTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Leader_work_runs_on_one_member_and_moves_with_the_leadership()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3);

@@ -32,6 +32,7 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task When_the_leader_stops_the_others_continue()
     {
         await using var cluster = await LocalCluster.StartAsync(3);
@@ -46,6 +47,7 @@ public sealed class LocalClusterTests : IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Two_clusters_in_one_process_are_isolated()
     {
         await using var one = await LocalCluster.StartAsync(3);

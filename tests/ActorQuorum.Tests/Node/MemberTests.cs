@@ -4,6 +4,7 @@ namespace ActorQuorum.Tests.Node;
 public sealed class MemberTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Two_members_can_be_attached_in_one_change_and_detached_again()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
@@ -90,6 +91,7 @@ public sealed class MemberTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_member_can_change_its_address_but_cannot_take_the_name_of_another()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));

@@ -34,6 +34,7 @@ public sealed class OutdatedDirectoryTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_directory_that_the_cluster_has_replaced_is_replaced_again()
     {
         await _cluster.StopAsync("n3");
@@ -48,6 +49,7 @@ public sealed class OutdatedDirectoryTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_new_directory_is_accepted_although_the_clock_was_far_ahead_before()
     {
         await _cluster.StopAsync("n3");
@@ -63,6 +65,7 @@ public sealed class OutdatedDirectoryTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_older_copy_is_treated_like_a_lost_disk()
     {
         await _cluster.StopAsync("n3");

@@ -7,6 +7,7 @@ namespace ActorQuorum.Tests.Node;
 public sealed class PriorityNodeTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_node_takes_over_after_a_restart_with_a_higher_priority_in_its_file()
     {
         using var files = new ConfigurationFiles();

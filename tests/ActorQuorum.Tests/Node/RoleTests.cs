@@ -3,6 +3,7 @@ namespace ActorQuorum.Tests.Node;
 public sealed class RoleTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_reader_gets_the_current_role_first_and_a_slow_reader_gets_the_latest_role()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
@@ -66,6 +67,7 @@ public sealed class RoleTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     [Trait("Row", "CO-6")]
     public async Task A_known_leader_without_a_connection_is_reported_as_unreachable()
     {
@@ -88,6 +90,7 @@ public sealed class RoleTests
 
     /// <summary>The node gets messages from the leader before it has the log entry that attached this leader.</summary>
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_new_leader_is_reported_once_its_name_is_known()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: TimeSpan.FromSeconds(2));

@@ -36,6 +36,7 @@ public sealed class SoloTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Waiting_requests_fail_with_what_is_known_about_their_outcome()
     {
         await using var cluster = new DiskCluster(3);
@@ -253,6 +254,7 @@ public sealed class SoloTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     [Trait("Row", "CO-5")]
     public async Task A_reset_solo_node_returns_to_its_cluster()
     {
@@ -280,6 +282,7 @@ public sealed class SoloTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     [Trait("Row", "CO-5")]
     public async Task A_reset_node_without_other_members_does_not_found_a_cluster()
     {

@@ -25,6 +25,7 @@ public class MessageEncodingTests
     private static Gen<PeerMessage> Every => Gen.OneOf(Any, BallotGenerators.Any.Select(ballot => (PeerMessage)ballot));
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Every_message_is_the_same_after_encoding_and_decoding() =>
         Check.One(Runs, Prop.ForAll(Every.ToArbitrary(), message => MessageText.Format(RoundTrip(message)) == MessageText.Format(message)));
 

@@ -78,6 +78,7 @@ public sealed class SlowLinkTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_peer_that_falls_silent_inside_a_frame_loses_its_connection()
     {
         await using var systems = new NodeSystems();

@@ -19,6 +19,7 @@ public sealed class SocketTransportTests
         network => network.GetIPProperties().UnicastAddresses.Any(unicast => unicast.Address.Equals(IPAddress.IPv6Loopback)));
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(NodeRuntime.Loop, false)]
     [InlineData(NodeRuntime.Loop, true)]
     [InlineData(NodeRuntime.Pool, false)]
@@ -44,6 +45,7 @@ public sealed class SocketTransportTests
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(NodeRuntime.Loop)]
     [InlineData(NodeRuntime.Threads)]
     public async Task Reading_stops_while_the_receiver_is_blocked(NodeRuntime runtime)
@@ -89,6 +91,7 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Only_the_connection_of_a_peer_that_reads_nothing_is_closed()
     {
         await using var systems = new NodeSystems();
@@ -164,6 +167,7 @@ public sealed class SocketTransportTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Messages_sent_before_a_system_terminates_arrive()
     {
         await using var systems = new NodeSystems();

@@ -155,6 +155,7 @@ public sealed class PastWritesTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_full_table_refuses_new_keys_and_keeps_the_old_ones()
     {
         var delete = Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Text("none") });

@@ -101,6 +101,7 @@ public sealed class RefusalTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void The_store_accepts_the_same_messages_as_the_generated_parser()
     {
         var script =

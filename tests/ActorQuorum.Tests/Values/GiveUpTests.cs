@@ -37,6 +37,7 @@ public sealed class GiveUpTests
         LostKey.GetName(ByteString.CopyFromUtf8(key).Span).ShouldBe(name);
 
     [FactThat(Needs.UnprotectedFiles)]
+    [Trait("Length", "medium")]
     public async Task A_cluster_in_which_all_have_lost_a_value_gets_past_the_writes_that_need_it()
     {
         await using var cluster = new UncachedCluster(3);
@@ -62,6 +63,7 @@ public sealed class GiveUpTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_absent_member_that_has_applied_the_refused_write_returns_to_the_same_state()
     {
         await using var cluster = new UncachedCluster(3);

@@ -6,6 +6,7 @@ namespace ActorQuorum.Tests.Values;
 public sealed class SnapshotInstallTests
 {
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_member_installs_a_snapshot_without_writing_the_values_that_it_has(bool lacksMemory)

@@ -17,6 +17,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
     public async Task DisposeAsync() => await _network.StopAsync();
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     public async Task A_node_that_never_answers_does_not_delay_the_election()
     {
         using var silent = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -26,6 +27,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     public async Task A_node_that_never_votes_does_not_delay_the_election()
     {
         using var listening = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
@@ -39,6 +41,7 @@ public sealed class BadNeighbourTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     public async Task An_announced_address_without_a_listener_does_not_delay_the_election()
     {
         using var closedPort = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);

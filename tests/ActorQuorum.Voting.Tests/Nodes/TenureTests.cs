@@ -13,6 +13,7 @@ public sealed class TenureTests : IAsyncLifetime
     public async Task DisposeAsync() => await _network.StopAsync();
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task A_returning_slave_does_not_make_the_master_run_its_script_again()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The test needs a POSIX shell, and broadcasts on the loopback interface.");

@@ -13,6 +13,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     public async Task DisposeAsync() => await _network.StopAsync();
 
     [TheoryThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [InlineData(NodeRuntime.Loop)]
     [InlineData(NodeRuntime.Pool)]
     [InlineData(NodeRuntime.Threads)]
@@ -42,6 +43,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-6")]
     [Trait("Row", "QC-8")]
     public async Task The_next_oldest_node_replaces_a_master_that_leaves()
@@ -60,6 +62,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-7")]
     public async Task A_killed_node_is_lost_until_a_node_with_its_name_returns()
     {
@@ -76,6 +79,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-5")]
     public async Task A_node_without_a_majority_stops_and_reports_why()
     {
@@ -89,6 +93,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-10")]
     public async Task A_second_node_with_the_same_name_is_refused_and_stops()
     {
@@ -103,6 +108,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-9")]
     public async Task Role_changes_start_with_the_current_role_and_complete_when_the_node_stops()
     {
@@ -135,6 +141,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-14")]
     public async Task The_epoch_survives_a_restart_and_its_directory_is_locked()
     {
@@ -159,6 +166,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [SkippableFact]
+    [Trait("Length", "medium")]
     public async Task A_failed_disk_stops_the_node_before_it_becomes_the_master()
     {
         Skip.IfNot(OperatingSystem.IsLinux(), "The test deletes a locked directory, and broadcasts on the loopback interface.");
@@ -174,6 +182,7 @@ public sealed class VotingNodeTests : IAsyncLifetime
     }
 
     [FactThat(Needs.LoopbackBroadcast)]
+    [Trait("Length", "medium")]
     [Trait("Row", "QC-14")]
     public async Task Metrics_report_datagrams_and_roles()
     {

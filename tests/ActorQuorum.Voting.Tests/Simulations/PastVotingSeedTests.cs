@@ -19,6 +19,7 @@ public sealed class PastVotingSeedTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void The_same_seed_reproduces_the_same_run()
     {
         var (one, other) = (Run(42), Run(42));

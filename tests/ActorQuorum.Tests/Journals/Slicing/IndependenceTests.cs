@@ -132,6 +132,7 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsRig
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Reads_that_crowd_before_a_silent_cluster_fail_before_their_timeout()
     {
         var gate = new OutageGate(() => Task.CompletedTask);

@@ -30,6 +30,7 @@ public sealed class TrueStateTests : ActorsRig
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task An_erasure_that_stops_before_any_request_leaves_the_whole_state_or_an_error()
     {
         await PersistAsync([.. Enumerable.Range(1, 150)]);

@@ -42,6 +42,7 @@ public sealed class RaftInstrumentsTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task Each_node_counts_its_own_work()
     {
         var follower = await FollowerAsync();

@@ -81,6 +81,7 @@ public sealed class TxnModelTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void The_store_accepts_the_same_transactions_as_the_generated_parser()
     {
         // Valid messages with one changed byte pass more checks than random bytes.
