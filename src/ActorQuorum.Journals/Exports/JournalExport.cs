@@ -121,7 +121,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var isOvertaken = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             place = later;
             if (isOvertaken) continue;
-            var missingTo = progress.First == 0 ? record.Head : progress.First - 1;
+            var missingTo = progress.GetMissingTo(record);
             if (chain.Problem is null && missingTo > Math.Max(record.DeletedTo, progress.NewestSnapshot)
                 && await DeleteNotes.FindLossAsync(place.View, place.Id, cancellationToken).AnyContext() is { } loss)
                 chain = new(chain.Stretches, missingTo, loss);
@@ -157,7 +157,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             Problems[persistenceId] = RecordErrors.MissingSnapshot(record.DeletedTo).Message;
 
         // Earlier releases delete without saying so in the record.
-        var missingTo = progress.First == 0 ? record.Head : progress.First - 1;
+        var missingTo = progress.GetMissingTo(record);
         if (missingTo > record.DeletedTo)
             return new ExportedRecord(persistenceId, new(missingTo, 0), progress.NewestSnapshot >= missingTo, progress.Checksum);
         if (record.DeletedTo == 0 && progress.Snapshots.Count == 0) return null;
@@ -202,6 +202,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public bool HasMissedSnapshot { get; set; }
 
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
+
+        /// <summary>The last event before the exported ones.</summary>
+        public long GetMissingTo(IdRecord record) => First == 0 ? record.Head : First - 1;
 
         public bool Expects(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
             && Stretches!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);

@@ -52,7 +52,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         var isRecorded = formers.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
         foreach (var (part, record, _, last) in formers)
         {
-            // If the owner has no record of this delete, it will inherit this one.
+            // An owner that cannot record the delete copies this record later, so it must ask only for a snapshot that exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
             var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();

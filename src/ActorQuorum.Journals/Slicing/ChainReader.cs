@@ -11,7 +11,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// <summary>Whether reading passes over events that an earlier cluster has lost.</summary>
     public bool ToleratesHoles { get; init; }
 
-    /// <summary>The last event of the snapshot that the events must continue, or null if they need not give a whole state.</summary>
+    /// <summary>In a recovery, the sequence number of the actor's snapshot, or zero without one. Null for other readers.</summary>
     public long? SnapshotAt { get; init; }
 
     public Task<IdPlace> FindAsync(KeyName id, CancellationToken cancellationToken) =>

@@ -13,7 +13,7 @@ internal readonly record struct Stretch(JournalPart Part, IdRecord Record, long 
 internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, QuorumException? Problem = null)
 {
     /// <summary>
-    /// The record that has the delete, if it has not reached the next cluster. That needs no restore, so it is a problem
+    /// A former cluster's record with a delete that the next cluster does not know yet. That is normal during a move, and a problem
     /// only for a reader that lacks the snapshot.
     /// </summary>
     public IdRecord? UnmovedRecord { get; init; }
