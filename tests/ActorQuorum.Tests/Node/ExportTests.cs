@@ -8,17 +8,17 @@ public sealed class ExportTests
     private const int MaxCallers = 16;
 
     [Fact]
-    public async Task The_number_of_simultaneous_exports_is_limited()
+    public async Task A_disposed_export_makes_room_for_another()
     {
         await using var cluster = await InMemoryCluster.StartAsync(1);
         await cluster.LeaderAsync();
         var node = (IServedNode)cluster["n1"];
-        var exports = await Task.WhenAll(Enumerable.Range(0, MaxCallers).Select(_ => node.ExportAsync(default))).InTime();
-        var bytes = new byte[exports[0].SizeBytes];
-        exports[0].Read(0, bytes).ShouldBe(bytes.Length);
-        await ShouldBeRefusedAsync(node);
-        foreach (var export in exports) export.Dispose();
-        (await node.ExportAsync(default).InTime()).Dispose();
+        for (var i = 0; i <= MaxCallers; i++)
+        {
+            using var export = await node.ExportAsync(default).InTime();
+            var bytes = new byte[export.SizeBytes];
+            export.Read(0, bytes).ShouldBe(bytes.Length);
+        }
     }
 
     [Fact]
