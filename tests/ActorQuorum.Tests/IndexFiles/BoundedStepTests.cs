@@ -205,7 +205,8 @@ public sealed class BoundedStepTests
         for (var i = 0; i < Keys; i++) _rig.Apply(StoredText.Put($"{prefix}{i:0000}", "v", i % Gap == 0 ? 0 : Lease));
         _rig.Flush();
         var passBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys));
-        var lookUpBytes = _rig.CountReadBytes(() => Layers.ListLive(KeyRange.All, Lease).Count().ShouldBe(Keys - (Keys / Gap)));
+        var leased = Layers.ListLive(KeyRange.All, Lease).ToList();
+        var lookUpBytes = _rig.CountReadBytes(() => leased.Count(key => Layers.FindLive(key.Key) != null).ShouldBe(Keys - (Keys / Gap)));
         _rig.Apply(LeaseRequests.Revoke(Lease));
 
         var listBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys / Gap));

@@ -13,6 +13,10 @@ internal static class RunScans
     /// <summary>A search makes about twenty counts. For each key that a count can look up, it costs as much as this many rows.</summary>
     private const long RowsPerCountedKey = 64;
 
+    /// <summary>Lists the heads of all runs from a key on. The newest head of a key comes first.</summary>
+    public static SortedMerge<KeyVersion> MergeHeads(ImmutableArray<ILayer> layers, byte[] from) =>
+        new(layers.Select(layer => (layer as IKeyRun)?.Heads(from) ?? []), SortedMerge.ByKey);
+
     public static IEnumerable<KeyVersion> ScanNewest(this RunSet runs, KeyRange keys)
     {
         var maxDeleted = GetMaxDeleted(runs);
@@ -20,9 +24,7 @@ internal static class RunScans
         var from = keys.From;
         while (from is not null)
         {
-            var start = from;
-            using var heads = new SortedMerge<KeyVersion>(
-                layers.Select(layer => (layer as IKeyRun)?.Heads(start) ?? []), SortedMerge.ByKey);
+            using var heads = MergeHeads(layers, from);
             byte[]? key = null;
             for (var deleted = 0L; deleted < maxDeleted;)
             {
@@ -30,7 +32,7 @@ internal static class RunScans
                 var head = heads.Current;
                 if (head.HasKey(key)) continue;
                 key = head.Key;
-                var isLive = head.IsLive && runs.FindRemoval(head, heads.Source, IKeyRun.Newest) is null;
+                var isLive = runs.IsLive(head, heads.Source);
                 deleted = isLive ? 0 : deleted + 1;
                 if (isLive) yield return head;
             }
@@ -54,6 +56,7 @@ internal static class RunScans
             using var listed = new SortedMerge<byte[]>(
                 runs.All.OfType<IKeyRun>().Select(run => run.LeaseKeys(lease, start)),
                 static (left, right) => left.AsSpan().SequenceCompareTo(right));
+            using var lookup = new AscendingLookup(runs);
             byte[]? key = null;
             for (var deleted = 0L; deleted < maxDeleted;)
             {
@@ -67,7 +70,7 @@ internal static class RunScans
                     continue;
                 }
 
-                var newest = runs.FindLive(key);
+                var newest = lookup.FindLive(key);
                 deleted = newest is null ? deleted + 1 : 0;
                 if (newest?.Lease == lease) yield return (key, newest);
             }

@@ -133,11 +133,14 @@ internal sealed class RunSet
         for (var at = 0; at < All.Length; at++)
         {
             if (All[at] is Removal || ((IKeyRun)All[at]).FindHead(key) is not { } head) continue;
-            return head.IsLive && FindRemoval(head, at, IKeyRun.Newest) is null ? head : null;
+            return IsLive(head, at) ? head : null;
         }
 
         return null;
     }
+
+    /// <summary>Whether a key exists, given its newest head and the position of that head's run.</summary>
+    public bool IsLive(KeyVersion head, int layer) => head.IsLive && FindRemoval(head, layer, IKeyRun.Newest) is null;
 
     /// <inheritdoc cref="IKeyRun.Find"/>
     public KeyVersion? Find(ReadOnlySpan<byte> key, long revision)
@@ -156,18 +159,6 @@ internal sealed class RunSet
     public IEnumerable<KeyVersion> FindAll(byte[] key, long revision) => Enumerable.Range(0, All.Length)
         .Where(at => All[at].LastRevision >= revision)
         .SelectMany(at => FindAllIn(at, key, revision));
-
-    /// <summary>Returns the removal that has deleted a live version up to a revision, or null.</summary>
-    /// <param name="version">The key's newest version up to that revision.</param>
-    /// <param name="layer">The position of its run.</param>
-    /// <param name="revision">The revision.</param>
-    public Removal? FindRemoval(KeyVersion version, int layer, long revision)
-    {
-        for (var at = layer - 1; at >= 0 && HasRemovals; at--)
-            if (All[at] is Removal removal && removal.LastRevision <= revision && removal.Deletes(version))
-                return removal;
-        return null;
-    }
 
     /// <summary>Returns the number of live keys below a key. It visits at most <see cref="MaxCountedKeys"/> keys.</summary>
     public int CountBelow(ReadOnlySpan<byte> key)
@@ -220,6 +211,18 @@ internal sealed class RunSet
     /// <summary>Lists the newest versions of the live keys in a range: those of one lease, or all if the lease is zero.</summary>
     public IEnumerable<KeyVersion> ListLive(KeyRange keys, long lease) =>
         lease == 0 ? this.ScanNewest(keys) : this.ScanLease(keys, lease).Select(found => found.Newest!);
+
+    /// <summary>Returns the removal that has deleted a live version up to a revision, or null.</summary>
+    /// <param name="version">The key's newest version up to that revision.</param>
+    /// <param name="layer">The position of its run.</param>
+    /// <param name="revision">The revision.</param>
+    private Removal? FindRemoval(KeyVersion version, int layer, long revision)
+    {
+        for (var at = layer - 1; at >= 0 && HasRemovals; at--)
+            if (All[at] is Removal removal && removal.LastRevision <= revision && removal.Deletes(version))
+                return removal;
+        return null;
+    }
 
     private IEnumerable<KeyVersion> FindAllIn(int at, byte[] key, long revision)
     {
