@@ -18,7 +18,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node);
     private readonly LagWatch _lag = new(node);
-    private readonly LogRoom _room = new(node);
+    private readonly LogRoom _room = new(context, node);
     private readonly LeaderFitness _fitness = new(node);
     private readonly PriorityHandOver _priorities = new(node, core);
     private readonly GiveUpTracker _giveUps = new(context, node, core);

@@ -1,7 +1,9 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Duties.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using Akka.Actor;
 
 namespace ActorQuorum.Actors.Election;
 
@@ -10,7 +12,7 @@ namespace ActorQuorum.Actors.Election;
 /// them again, as after any lost message. Small messages always pass, because they may be the deletes that free space. If no room
 /// appears, the node asks for a snapshot, because the log can pass through larger states than the current one.
 /// </summary>
-internal sealed class LogRoom(Replica node)
+internal sealed class LogRoom(ActorHost context, Replica node)
 {
     private const int SmallBytes = 96 << 10;
 
@@ -38,6 +40,12 @@ internal sealed class LogRoom(Replica node)
         var canWait = last.Index <= append.CommitIndex && node.View.LogSizeBytes > disk.LogBytes;
         var keptBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
         var isSmall = sizeBytes <= Math.Min(SmallBytes, quarterBytes / 2);
+        if (disk.IsOutdated(sizeBytes))
+        {
+            context.Storage.Tell(new MeasureSpace());
+            if (!isSmall) return false;
+        }
+
         if (isSmall || !(disk.UnspentBytes - _acceptedBytes - sizeBytes < keptBytes))
         {
             _acceptedBytes += sizeBytes;

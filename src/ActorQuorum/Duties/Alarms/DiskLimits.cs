@@ -49,6 +49,14 @@ internal sealed class DiskLimits(DutyContext context)
 
     private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
 
+    /// <summary>Lets a command wait if another program has just filled the disk. A failed write to the log would stop the node.</summary>
+    public Hold? HoldForMeasurement(int commandBytes)
+    {
+        if (_node.Disk?.IsOutdated(commandBytes) != true) return null;
+        context.Tell(new MeasureSpace());
+        return s_wait;
+    }
+
     /// <summary>Reserves space for a command. It waits if it would not fit together with those that are not applied yet.</summary>
     public Hold? Reserve(ReadOnlyMemory<byte> command)
     {

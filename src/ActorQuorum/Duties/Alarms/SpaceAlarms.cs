@@ -87,6 +87,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     public Hold? Admit(Request request)
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
+        if (_limits.HoldForMeasurement(request.Payload.Length) is { } unmeasured) return unmeasured;
         var (disk, state) = (_node.View.DiskSpace, context.State);
         if (Journals.Admit(request.Payload, IsFreeingMemory) is { } hold) return hold;
         if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))

@@ -36,6 +36,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>With more spare room than this many reserves, deletes cannot fill the disk between two measurements.</summary>
     private const int PlentyFactor = 8;
 
+    private const int ChecksPerReserve = 64;
+    private const int MinCheckedBytes = 64 << 10;
+
     /// <summary>Files that are about to be renamed or deleted make the disk look smaller, so a lower capacity counts only later.</summary>
     private static readonly TimeSpan s_capacityPeriod = TimeSpan.FromSeconds(30);
 
@@ -44,6 +47,8 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     private long _freeBytes = -1;
     private long _spentBytes;
     private long _unwrittenBytes;
+    private long _uncheckedBytes;
+    private volatile bool _isOutdated;
     private long _storeBytes;
     private long _reclaimBytes;
     private long _capacityBytes = long.MaxValue;
@@ -145,9 +150,23 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>Called on the log's thread. From now on, a measurement includes these entries.</summary>
     public void OnWritten(long entryBytes) => Interlocked.Add(ref _unwrittenBytes, -entryBytes);
 
+    /// <summary>
+    /// Whether other files have taken part of the reserve since the measurement. Ask before entries are accepted, on any thread. It looks
+    /// at the disk only after a number of bytes, so that small writes cost no system call.
+    /// </summary>
+    public bool IsOutdated(long entryBytes)
+    {
+        if (_isOutdated || reserveBytes == 0) return _isOutdated;
+        if (Interlocked.Add(ref _uncheckedBytes, entryBytes) < Math.Max(MinCheckedBytes, reserveBytes / ChecksPerReserve)) return false;
+        Volatile.Write(ref _uncheckedBytes, 0);
+        var freeBytes = files.GetFreeBytes(directory);
+        _isOutdated = freeBytes < reserveBytes && freeBytes < UnspentBytes - (reserveBytes / ShareDivisor);
+        return _isOutdated;
+    }
+
     public DiskSpace Measure()
     {
-        var isFresh = _measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period;
+        var isFresh = !_isOutdated && _measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period;
         if (isFresh && _spentBytes <= Math.Max(_freeBytes - KeptBytes - reserveBytes, reserveBytes / 2) / ShareDivisor) return _space;
         (_measuredAt, _spentBytes) = (time.GetTimestamp(), Volatile.Read(ref _unwrittenBytes));
         var (use, freeBytes) = (MeasureUse?.Invoke() ?? default, files.GetFreeBytes(directory));
@@ -155,6 +174,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         UpdateCapacity(Math.Min(freeBytes, UnlimitedBytes) + use.OwnBytes + TransferBytes, _measuredAt.Value);
         Volatile.Write(ref _reclaimBytes, Math.Min(use.FileBytes, _capacityBytes / ShareDivisor));
         Volatile.Write(ref _freeBytes, Math.Max(0, freeBytes));
+        _isOutdated = false;
         return _space = freeBytes - KeptBytes >= reserveBytes ? DiskSpace.Enough
             : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
     }
