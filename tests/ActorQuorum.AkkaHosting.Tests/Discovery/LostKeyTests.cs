@@ -25,6 +25,7 @@ public sealed class LostKeyTests
         """;
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_member_without_the_quorum_stops_before_its_key_can_expire()
     {
         await using var quorum = await InMemoryCluster.StartAsync(1);

@@ -97,6 +97,7 @@ public sealed class JournalCopyObjectTests(SharedNode shared) : IDisposable
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Events_keep_their_bytes_beside_snapshots_in_memory(bool isSourceInMemory)

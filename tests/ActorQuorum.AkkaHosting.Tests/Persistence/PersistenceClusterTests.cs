@@ -15,6 +15,7 @@ namespace ActorQuorum.AkkaHosting.Tests.Persistence;
 public sealed class PersistenceClusterTests
 {
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_client_can_persist_and_query_and_its_full_journal_leaves_room_for_locks()
     {
         await using var cluster = new InMemoryCluster(1);
@@ -99,6 +100,7 @@ public sealed class PersistenceClusterTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_live_query_continues_after_the_leader_stops()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3);

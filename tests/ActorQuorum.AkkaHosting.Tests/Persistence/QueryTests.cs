@@ -151,6 +151,7 @@ public sealed class QueryTests(SharedNode shared) : PluginTestBase(shared)
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_query_reads_only_a_few_pages_ahead_of_its_consumer()
     {
         await Task.WhenAll(Enumerable.Range(1, 500).Select(i => Plugins.WriteAsync($"{i}", 1, i)));

@@ -126,6 +126,7 @@ public sealed class ProgramTests : global::Akka.TestKit.Xunit2.TestKit
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(true)]
     [InlineData(false)]
     public void A_program_keeps_its_lock_and_its_reads_through_a_failover(bool isPaused) =>

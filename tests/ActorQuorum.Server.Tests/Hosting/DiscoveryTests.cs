@@ -109,6 +109,7 @@ public sealed class DiscoveryTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public async Task A_request_passes_over_a_replica_that_refuses_but_is_not_repeated_after_a_redirect()
     {
         await using var served = await ServedNode.StartAsync();

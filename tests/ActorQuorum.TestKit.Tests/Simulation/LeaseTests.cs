@@ -44,6 +44,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_leader_that_started_from_a_snapshot_knows_all_leases()
     {
         var cluster = new SimulatedCluster(3, seed: 3, node => node with { Snapshot = new() { Entries = 20, TrailingEntries = 1 } });

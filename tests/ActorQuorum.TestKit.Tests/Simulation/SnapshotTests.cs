@@ -41,6 +41,7 @@ public sealed class SnapshotTests
     }
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(StorageKind.Disk)]
     [InlineData(StorageKind.Memory)]
     public void A_follower_that_was_stopped_too_long_gets_a_snapshot(StorageKind storage)

@@ -26,6 +26,7 @@ public sealed class UpgradeTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_new_command_is_refused_until_the_last_member_is_upgraded()
     {
         Install(SimulatedReleases.Newer, "n1", "n2");

@@ -14,6 +14,7 @@ public sealed class DamagedStateTests
     private SimulatedCluster _cluster = Start(3);
 
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_member_with_a_flipped_bit_is_repaired_from_the_healthy_members(bool isLeader)
@@ -172,6 +173,7 @@ public sealed class DamagedStateTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void Healthy_members_agree_while_clients_write_and_compact()
     {
         _cluster.RunUntilLeader();

@@ -45,6 +45,7 @@ public sealed class SlowLeaderTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void The_preferred_member_returns_only_once_its_disk_is_fast()
     {
         var rig = Start(5, 1, 1);

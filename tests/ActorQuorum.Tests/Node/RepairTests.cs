@@ -6,6 +6,7 @@ namespace ActorQuorum.Tests.Node;
 public sealed class RepairTests
 {
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_repaired_node_has_the_data_of_the_others_and_votes_again(bool isLeader)

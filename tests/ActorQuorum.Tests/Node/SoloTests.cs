@@ -8,6 +8,7 @@ namespace ActorQuorum.Tests.Node;
 public sealed class SoloTests
 {
     [Theory]
+    [Trait("Length", "medium")]
     [InlineData(true)]
     [InlineData(false)]
     public async Task One_of_three_nodes_goes_solo_and_the_other_two_continue_as_a_majority(bool isLeader)

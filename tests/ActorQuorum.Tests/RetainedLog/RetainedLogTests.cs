@@ -11,6 +11,7 @@ namespace ActorQuorum.Tests.RetainedLog;
 public sealed class RetainedLogTests
 {
     [SkippableTheory]
+    [Trait("Length", "medium")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_follower_catches_up_from_the_disk_and_needs_a_snapshot_only_after_damage(bool isDamaged)

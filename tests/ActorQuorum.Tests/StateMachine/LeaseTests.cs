@@ -153,6 +153,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_lease_has_exactly_the_keys_that_reference_it() =>
         Prop.ForAll(
             Gen.ArrayOf(Gen.Frequency((3, AnyCommand), (1, TxnScripts.Txn.Select(txn => Command.Encode(CommandKind.Txn, txn)))), 80)

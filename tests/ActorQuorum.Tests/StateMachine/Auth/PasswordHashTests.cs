@@ -15,6 +15,7 @@ public sealed class PasswordHashTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
     public void A_missing_or_unknown_hash_never_matches()
     {
         var hash = PasswordHash.Create("", iterations: 10);
