@@ -74,6 +74,21 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
 
     private static ByteString GetKey(int number) => NodeConnection.Key($"bystander-key/{number % Keys}");
 
+    /// <summary>Whether a get is late because its member says that the other program has left no room for the leader's entries.</summary>
+    private async Task<bool> WaitsForRoomAsync(Task call, NodeConnection node, long start, CancellationToken stop)
+    {
+        await Task.WhenAny(call, Task.Delay(s_maxWait / 2, stop));
+        try
+        {
+            return !call.IsCompleted && filler.HasStarvedNodesSince(start) && await node.HasProblemAsync("cannot-catch-up", stop);
+        }
+        catch (HttpRequestException)
+        {
+            // The get reports a member that does not answer.
+            return false;
+        }
+    }
+
     private async Task RepeatAsync(
         Func<ByteString, IMessage> createRequest, Latencies latencies, string rule, Func<long, bool> isExcused, CancellationToken stop)
     {
@@ -84,7 +99,10 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
             var start = Stopwatch.GetTimestamp();
             try
             {
-                await node.SendAsync(createRequest(GetKey(number)), stop);
+                var request = createRequest(GetKey(number));
+                var call = node.SendAsync(request, stop);
+                if (request is RangeRequest { Serializable: false } && await WaitsForRoomAsync(call, node, start, stop)) continue;
+                await call;
                 latencies.Add(Stopwatch.GetElapsedTime(start));
             }
             catch (RpcException e) when (!stop.IsCancellationRequested)

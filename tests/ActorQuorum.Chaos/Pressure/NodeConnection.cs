@@ -79,14 +79,22 @@ internal sealed class NodeConnection(int member) : IDisposable
     /// <summary>Returns the sum of the metrics with these Prometheus names.</summary>
     public async Task<long> SumMetricsAsync(IReadOnlyList<string> names, CancellationToken cancellationToken)
     {
-        using var handler = new SocketsHttpHandler { UseProxy = false };
-        using var http = new HttpClient(handler);
-        var text = await http.GetStringAsync(new Uri($"http://{PressureCluster.GetClientAddress(member)}/metrics"), cancellationToken);
-        var samples = text.Split('\n').ToLookup(line => line.Split(' ', '{')[0], line => line.Split(' ')[^1]);
+        var samples = (await GetMetricsAsync(cancellationToken)).ToLookup(line => line.Split(' ', '{')[0], line => line.Split(' ')[^1]);
         return (long)names.Sum(name => double.Parse(samples[name].Single(), CultureInfo.InvariantCulture));
     }
+
+    public async Task<bool> HasProblemAsync(string kind, CancellationToken cancellationToken) =>
+        (await GetMetricsAsync(cancellationToken)).Contains($$"""actorquorum_problem{kind="{{kind}}"} 1""");
 
     public void Dispose() => _channel.Dispose();
 
     private static CallOptions Limit(CancellationToken cancellationToken) => new(null, DateTime.UtcNow + s_timeout, cancellationToken);
+
+    private async Task<string[]> GetMetricsAsync(CancellationToken cancellationToken)
+    {
+        using var handler = new SocketsHttpHandler { UseProxy = false };
+        using var http = new HttpClient(handler);
+        var text = await http.GetStringAsync(new Uri($"http://{PressureCluster.GetClientAddress(member)}/metrics"), cancellationToken);
+        return text.Split('\n');
+    }
 }
