@@ -143,9 +143,11 @@ public sealed class StorageActorTests
     }
 
     [Theory]
-    [InlineData(100, false)]
-    [InlineData(101, true)]
-    public void Long_reads_give_way_only_while_an_entry_is_late(int milliseconds, bool givesWay)
+    [InlineData(100, 0)]
+    [InlineData(101, 50)]
+    [InlineData(400, 200)]
+    [InlineData(900, 250)]
+    public void Long_reads_give_way_only_while_an_entry_is_late(int milliseconds, int pauseMilliseconds)
     {
         _store.Watches.Reader = new(null, _clock, TimeSpan.Zero);
         var lanes = _store.Watches.Reader.Lanes!;
@@ -153,10 +155,10 @@ public sealed class StorageActorTests
 
         _clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
         _rig.Tell(_rig.Context.Storage, NodeTick.Instance);
-        lanes.GivesWay.ShouldBe(givesWay);
+        lanes.PauseMilliseconds.ShouldBe(pauseMilliseconds);
 
         _rig.Advance(TimeSpan.FromSeconds(1));
-        (State.AppliedIndex, lanes.GivesWay).ShouldBe((2, false));
+        (State.AppliedIndex, lanes.PauseMilliseconds).ShouldBe((2, 0));
     }
 
     [Theory]

@@ -31,20 +31,20 @@ public sealed class ReadLanesTests : IDisposable
     [Fact]
     public async Task Only_long_reads_give_way_and_they_continue_when_the_way_is_free()
     {
-        var lanes = new ReadLanes(_time, longSlots: 1) { MaxPause = Timeout.InfiniteTimeSpan, GivesWay = true };
+        var lanes = new ReadLanes(_time, longSlots: 1) { PauseMilliseconds = Timeout.Infinite };
         Thread? reader = null;
         bool Read(long steps)
         {
             Volatile.Write(ref reader, Thread.CurrentThread);
             ReadMeter.Spend(steps);
-            return lanes.GivesWay;
+            return lanes.PauseMilliseconds != 0;
         }
 
         (await lanes.RunAsync(() => Read(ReadLanes.ShortSteps), default).InTime()).ShouldBeTrue();
         reader = null;
         var scan = lanes.RunAsync(() => Read(LongSteps), default);
         SpinWait.SpinUntil(() => Volatile.Read(ref reader)?.ThreadState.HasFlag(ThreadState.WaitSleepJoin) == true || scan.IsCompleted);
-        lanes.GivesWay = false;
+        lanes.PauseMilliseconds = 0;
 
         (await scan.InTime()).ShouldBeFalse();
     }

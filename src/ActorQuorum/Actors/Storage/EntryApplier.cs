@@ -24,6 +24,7 @@ namespace ActorQuorum.Actors.Storage;
 internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots)
 {
     private const long AnswerBytesPerSlice = 4 << 20;
+    private const int MaxPauseMilliseconds = 250;
     private static readonly TimeSpan s_sliceTime = TimeSpan.FromMilliseconds(2);
 
     /// <summary>After each slice, the next changes copy the index nodes again. So a node replays its log in longer slices.</summary>
@@ -96,9 +97,13 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         ShowLag();
     }
 
-    /// <summary>Pauses long reads while entries are late. It does not if a damaged value is the cause.</summary>
-    public void ShowLag() => _store.Watches.Reader.Lanes?.GivesWay =
-        _healing is null && _toApply.TryPeek(out var oldest) && context.Now - oldest.AddedAt > s_maxLag;
+    /// <summary>The later the entries are, the longer long reads pause. They do not if a damaged value is the cause.</summary>
+    public void ShowLag()
+    {
+        var lag = _healing is null && _toApply.TryPeek(out var oldest) ? context.Now - oldest.AddedAt : TimeSpan.Zero;
+        var pause = (int)Math.Min(lag.TotalMilliseconds / 2, MaxPauseMilliseconds);
+        _store.Watches.Reader.Lanes?.PauseMilliseconds = lag > s_maxLag ? pause : 0;
+    }
 
     private void ApplyAndReport()
     {

@@ -51,10 +51,18 @@ internal sealed class KeyPrefetch(Replica node)
     {
         try
         {
-            foreach (var (entry, put) in entries.SelectMany(FindPuts, (entry, put) => (entry, put)).Take(MaxFetchedKeys))
+            var keysLeft = MaxFetchedKeys;
+            foreach (var entry in entries)
             {
-                if (PutFields.Read(put, out var fields) is null) index.TryFind(fields.Key.Span, out _);
+                var puts = FindPuts(entry);
+                foreach (var put in puts.Take(keysLeft))
+                    if (PutFields.Read(put, out var fields) is null)
+                        index.TryFind(fields.Key.Span, out _);
+
+                // This includes entries without such puts. Otherwise each job would parse all that wait.
                 _fetchedIndex = entry.Index;
+                keysLeft -= puts.Count;
+                if (keysLeft <= 0) return;
             }
         }
         catch (ValueUnavailableException)

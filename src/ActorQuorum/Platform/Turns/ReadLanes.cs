@@ -36,7 +36,7 @@ internal sealed class ReadLanes
     private readonly Turnstile[] _lanes;
     private readonly ReaderThreads _threads;
     private readonly object _wayGate = new();
-    private volatile bool _givesWay;
+    private volatile int _pauseMilliseconds;
 
     /// <param name="time">The node's clock.</param>
     /// <param name="longSlots">The number of threads in each lane but the first.</param>
@@ -50,22 +50,20 @@ internal sealed class ReadLanes
     /// <summary>One processor is left for other work. There are at least two threads, so that one very long read blocks no lane.</summary>
     public static int DefaultLongSlots => Math.Max(2, Environment.ProcessorCount - 1);
 
-    /// <summary>The longest pause after each <see cref="ShortSteps"/> of a read that gives way.</summary>
-    public TimeSpan MaxPause { get; init; } = TimeSpan.FromMilliseconds(50);
-
     /// <summary>
-    /// Whether long reads pause. Their threads outnumber the one that applies entries, and each linearizable read waits for that one.
+    /// How long a long read gives way after each <see cref="ShortSteps"/>. Their threads outnumber the one that applies entries, and each
+    /// linearizable read waits for that one. Zero also ends the current pauses.
     /// </summary>
-    public bool GivesWay
+    public int PauseMilliseconds
     {
-        get => _givesWay;
+        get => _pauseMilliseconds;
         set
         {
-            if (value == _givesWay) return;
+            if (value == _pauseMilliseconds) return;
             lock (_wayGate)
             {
-                _givesWay = value;
-                Monitor.PulseAll(_wayGate);
+                _pauseMilliseconds = value;
+                if (value == 0) Monitor.PulseAll(_wayGate);
             }
         }
     }
@@ -111,8 +109,8 @@ internal sealed class ReadLanes
     private void GiveWay()
     {
         lock (_wayGate)
-            if (_givesWay)
-                Monitor.Wait(_wayGate, MaxPause);
+            if (_pauseMilliseconds != 0)
+                Monitor.Wait(_wayGate, _pauseMilliseconds);
     }
 
     /// <summary>One attempt at a read. It holds a slot of its lane, and returns it when it ends.</summary>
