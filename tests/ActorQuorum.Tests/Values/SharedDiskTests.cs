@@ -5,8 +5,8 @@ namespace ActorQuorum.Tests.Values;
 /// <summary>Another program fills a disk between two of the node's regular measurements.</summary>
 public sealed class SharedDiskTests
 {
-    private const int ReserveBytes = 2 << 20;
-    private const int LeftBytes = ReserveBytes / 8;
+    private const int ReserveBytes = 64 << 20;
+    private const int LeftBytes = 256 << 10;
 
     private readonly SimulatedCluster _cluster = new(3, seed: 5, node => node with { Log = node.Log with { ReserveBytes = ReserveBytes } });
     private readonly SimulatedNode _leader;
@@ -24,8 +24,10 @@ public sealed class SharedDiskTests
     {
         _leader.Disk.CapacityBytes = _leader.Disk.UsedBytes + LeftBytes;
 
-        PutMoreThanIsLeft(count)[^1].Error.ShouldBe(QuorumError.NoSpace);
+        var last = PutMoreThanIsLeft(count)[^1];
 
+        last.Error.ShouldBe(QuorumError.NoSpace);
+        last.Message!.ShouldContain($"free some space on {_leader.Name}");
         ShouldRecover(_leader);
     }
 

@@ -97,7 +97,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         ShowLag();
     }
 
-    /// <summary>The later the entries are, the longer long reads pause. They do not if a damaged value is the cause.</summary>
+    /// <summary>Pauses long reads in proportion to the lag, unless a damaged value causes it.</summary>
     public void ShowLag()
     {
         var lag = _healing is null && _toApply.TryPeek(out var oldest) ? context.Now - oldest.AddedAt : TimeSpan.Zero;

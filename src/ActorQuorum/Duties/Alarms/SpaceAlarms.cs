@@ -98,7 +98,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
         Blocked.OnWriteRefused();
-        var reason = disk != DiskSpace.Enough ? "the leader's disk is nearly full; free some space, and writes will resume automatically"
+        var reason = disk != DiskSpace.Enough
+                ? $"the leader's disk is nearly full; free some space on {_node.Name}, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
                     + "delete keys, or raise storage.quota"

@@ -36,8 +36,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>With more spare room than this many reserves, deletes cannot fill the disk between two measurements.</summary>
     private const int PlentyFactor = 8;
 
-    private const int ChecksPerReserve = 64;
-    private const int MinCheckedBytes = 64 << 10;
+    private const int BytesPerCheck = 64 << 10;
 
     /// <summary>Files that are about to be renamed or deleted make the disk look smaller, so a lower capacity counts only later.</summary>
     private static readonly TimeSpan s_capacityPeriod = TimeSpan.FromSeconds(30);
@@ -152,15 +151,15 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
 
     /// <summary>
     /// Whether other files have taken part of the reserve since the measurement. Ask before entries are accepted, on any thread. It looks
-    /// at the disk only after a number of bytes, so that small writes cost no system call.
+    /// at the disk only after <see cref="BytesPerCheck"/>, so that most small writes cost no system call.
     /// </summary>
     public bool IsOutdated(long entryBytes)
     {
         if (_isOutdated || reserveBytes == 0) return _isOutdated;
-        if (Interlocked.Add(ref _uncheckedBytes, entryBytes) < Math.Max(MinCheckedBytes, reserveBytes / ChecksPerReserve)) return false;
+        if (Interlocked.Add(ref _uncheckedBytes, entryBytes) < BytesPerCheck) return false;
         Volatile.Write(ref _uncheckedBytes, 0);
         var freeBytes = files.GetFreeBytes(directory);
-        _isOutdated = freeBytes < reserveBytes && freeBytes < UnspentBytes - (reserveBytes / ShareDivisor);
+        if (freeBytes < reserveBytes && freeBytes < UnspentBytes - (reserveBytes / ShareDivisor)) _isOutdated = true;
         return _isOutdated;
     }
 
