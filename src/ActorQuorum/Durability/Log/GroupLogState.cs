@@ -106,7 +106,8 @@ internal sealed class GroupLogState
     /// <summary>Discards the whole log and restarts it after the snapshot at <paramref name="position"/>.</summary>
     public string? Reset(LogPosition position)
     {
-        if (position.Index < Base.Index)
+        // A provisional base can lie among the uncommitted entries that the snapshot discards.
+        if (position.Index < Base.Index && !_isBaseProvisional)
             return $"the log should continue after entry {position.Index}, but a snapshot has replaced the entries up to {Base.Index}";
         if (position.Term > StateTerm)
             return $"the log should continue after entry {position.Index} of term {position.Term}, but the node's term is {StateTerm}";

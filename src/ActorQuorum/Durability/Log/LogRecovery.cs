@@ -11,6 +11,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     private readonly SortedDictionary<int, GroupReplay> _groups = [];
     private readonly List<string> _notes = [];
     private long _firstSegment = 1;
+    private long _missingSegment;
 
     public LogSegments Segments { get; } = new(directory);
 
@@ -40,6 +41,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         if (segments.Count == 0)
             return CreateFirst();
         _firstSegment = segments[0];
+        _missingSegment = _firstSegment - 1;
         long? previousBytes = _firstSegment == 1 ? 0 : null;
         foreach (long segment in segments)
         {
@@ -51,11 +53,17 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             Segments.Begin(segment, Tails);
             if (segment == segments[^1])
                 return RecoverLast(bytes, path);
+            if (IsLeftOver(bytes))
+            {
+                _firstSegment++;
+                Segments.Close(bytes.Length);
+                continue;
+            }
+
             (int end, string? damage) = Replay(bytes, path);
             // A segment is flushed completely before the next one is created, so damage here is not a torn write.
             if (damage is not null)
                 throw new StorageDamagedException(path, end, damage);
-            CheckStartPosition(path, segment);
             Segments.Close(bytes.Length);
         }
 
@@ -142,6 +150,24 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         SyncedBytes = SegmentHeader.SizeBytes;
     }
 
+    /// <summary>
+    /// A crash just after the creation of a segment leaves it without a start position. It is deleted together with its predecessor, and a
+    /// second crash can come between the two. The log then starts in a later segment, if a snapshot covers everything before that.
+    /// </summary>
+    private bool IsLeftOver(SegmentWindow bytes)
+    {
+        if (Segment != _firstSegment || Segment == 1)
+            return false;
+        for (int offset = SegmentHeader.SizeBytes; offset < bytes.Length;)
+        {
+            if (bytes.TryReadRecord(offset, HeaderCrc, out Record record) is not null || RecordPayload.IsStartPosition(record))
+                return false;
+            offset += record.SizeBytes;
+        }
+
+        return true;
+    }
+
     /// <summary>Applies records until the segment ends or a record is damaged. Returns that offset and the error, if any.</summary>
     private (int End, string? Damage) Replay(SegmentWindow bytes, string path)
     {
@@ -194,7 +220,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     {
         if (segment == _firstSegment && segment > 1 && !Segments.LastHasLogStart)
             throw new StorageDamagedException(
-                path, 0, $"the first segment does not contain the position of the log, and {GetPath(segment - 1)} is missing");
+                path, 0, $"the first segment does not contain the position of the log, and {GetPath(_missingSegment)} is missing");
     }
 
     private IFile RecoverLast(SegmentWindow segment, string path)

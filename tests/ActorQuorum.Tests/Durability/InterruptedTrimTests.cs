@@ -1,0 +1,78 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Durability.Log;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.Tests.Durability;
+
+/// <summary>Segments are deleted one by one, so a crash can make any of them the first.</summary>
+public sealed class InterruptedTrimTests
+{
+    private const int SegmentBytes = 600;
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    public void The_log_recovers_after_each_deleted_segment(bool hasEarlierCrashes, bool hasResets)
+    {
+        var recoveries = 0;
+        for (var seed = 1; seed <= 20; seed++)
+        {
+            var random = new Random(seed);
+            var rig = new LogRig();
+            var script = new GroupScript(1);
+            for (var step = 0; step < 30; step++)
+            {
+                if (hasEarlierCrashes && step > 0 && random.Next(4) == 0) AddEmptySegment(rig);
+                using var log = LogRig.Open(rig.Disk, out var recovered, SegmentBytes);
+                rig.Write(log, step == 0 ? [script.Next(1)] : DrawChange(random, script, recovered.Groups[1], hasResets));
+                log.Flush();
+                recoveries += TrimAndRecover(rig, log);
+                log.Close();
+            }
+        }
+
+        recoveries.ShouldBeGreaterThan(100);
+    }
+
+    private static PersistRequest[] DrawChange(Random random, GroupScript script, RecoveredGroup group, bool hasResets)
+    {
+        if (group.Entries.Count == 0) return [script.Next(1)];
+        var entry = group.Entries[random.Next(group.Entries.Count)];
+        return random.Next(8) switch
+        {
+            0 => [script.Rebase(entry.Index, entry.Term)],
+            1 => [script.Next(2, newTerm: true, truncateFrom: entry.Index)],
+            2 when hasResets => [script.Next(0, newTerm: true), script.Reset(entry.Index, group.State.Term + 1)],
+            _ => [script.Next(random.Next(1, 12))],
+        };
+    }
+
+    /// <summary>Leaves what a crash leaves before the first flush of a new segment.</summary>
+    private static void AddEmptySegment(LogRig rig)
+    {
+        var last = rig.Disk.List(LogRig.Directory).Max(SegmentHeader.ParseFileName)!.Value;
+        var owner = LogRig.Options;
+        var lastBytes = rig.Disk.Bytes(LogRig.GetPath(last)).Length;
+        SegmentFile.Create(rig.Disk, LogRig.Directory, new(owner.ClusterId, owner.Member, owner.Incarnation, last + 1, lastBytes), out _)
+            .Dispose();
+    }
+
+    private static int TrimAndRecover(LogRig rig, WriteAheadLog log)
+    {
+        var image = rig.Disk.Image().ToDictionary();
+        log.TakeTrimJob()?.Invoke();
+        var deleted = image.Keys.Except(rig.Disk.Image().Keys).Order(StringComparer.Ordinal).ToList();
+        foreach (var path in deleted)
+        {
+            image.Remove(path);
+            var disk = SimulatedDisk.Restore(1, image);
+            using var reopened = LogRig.Open(disk, out var recovered, SegmentBytes);
+            LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+            reopened.TakeTrimJob()?.Invoke();
+            disk.List(LogRig.Directory).ShouldBe(rig.Disk.List(LogRig.Directory), "the next trim deletes the rest");
+        }
+
+        return deleted.Count;
+    }
+}
