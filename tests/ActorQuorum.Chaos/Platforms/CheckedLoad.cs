@@ -19,9 +19,12 @@ internal sealed class CheckedLoad(SmallCluster cluster, int seed)
     public long Writes => Interlocked.Read(ref _writes);
 
     /// <summary>Writes until <paramref name="fault"/> has ended. A writer stops at its first failure.</summary>
-    /// <param name="fault">If it leaves members running, it must leave a majority.</param>
-    /// <param name="abandons">Whether the last requests are cancelled instead of awaited, because nobody is left to answer.</param>
-    public async Task RunAsync(Func<Task> fault, bool abandons)
+    /// <param name="fault">It must leave a majority running.</param>
+    /// <param name="cutPower">
+    /// Ends all members after that. Answers no longer count once it begins, because ext4 can report success for a flush that its shutdown
+    /// has interrupted. After a real power cut, no program would get that report.
+    /// </param>
+    public async Task RunAsync(Func<Task> fault, Action? cutPower = null)
     {
         var options = new QuorumClientOptions { Endpoints = cluster.Endpoints, RequestTimeout = TimeSpan.FromMinutes(1) };
         using var client = new QuorumClient(options);
@@ -32,14 +35,20 @@ internal sealed class CheckedLoad(SmallCluster cluster, int seed)
             for (; !faulting.IsCompleted; Interlocked.Increment(ref _writes)) await writer.WriteAsync(client.Store, abandon.Token);
         })));
         await faulting;
-        if (abandons) await abandon.CancelAsync();
+        if (cutPower is not null)
+        {
+            var abandoning = abandon.CancelAsync();
+            cutPower();
+            await abandoning;
+        }
+
         try
         {
             await writing;
         }
         catch (Exception e) when (e is QuorumException or OperationCanceledException)
         {
-            if (!abandons) throw new BrokenPromiseException($"a write failed although a majority was running: {e.Message}");
+            if (cutPower is null) throw new BrokenPromiseException($"a write failed although a majority was running: {e.Message}");
         }
     }
 

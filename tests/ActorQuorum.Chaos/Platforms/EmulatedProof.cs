@@ -30,7 +30,7 @@ internal sealed class EmulatedProof : IDisposable
         // Whichever member leads, it is killed in one of these rounds. Its log then falls so far behind that it needs a snapshot.
         foreach (var member in _cluster.Members)
         {
-            await _load.RunAsync(() => KillAsync(member), abandons: false);
+            await _load.RunAsync(() => KillAsync(member));
             int[] others = [.. _cluster.Members.Where(other => other != member)];
             await ReplaceFilesAsync($"n{member} is killed, and catches up", others, _cluster.Members);
         }
@@ -57,7 +57,7 @@ internal sealed class EmulatedProof : IDisposable
     {
         var goals = writing.SelectMany(member => new[] { (Extension: ".snap", Member: member), (Extension: ".idx", Member: member) })
             .ToDictionary(kind => kind, kind => _cluster.CountReplaced(kind.Extension, kind.Member) + ReplacedFiles);
-        await _load.RunAsync(WaitAsync, abandons: false);
+        await _load.RunAsync(WaitAsync);
         await _load.VerifyAsync(verified);
         Console.WriteLine($"passed: {step}");
 

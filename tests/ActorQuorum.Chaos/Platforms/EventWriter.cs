@@ -22,6 +22,7 @@ internal sealed class EventWriter(string id, Random random) : ICheckedWriter
         {
             _deleted.Maybe = _highest.Sure - KeptEvents;
             await new EventDeleter(store, s_keys).DeleteAsync(KeyName.Of(id), _deleted.Maybe, cancellationToken);
+            cancellationToken.ThrowIfCancellationRequested();
             _deleted.Sure = _deleted.Maybe;
             return;
         }
@@ -33,6 +34,7 @@ internal sealed class EventWriter(string id, Random random) : ICheckedWriter
         _highest.Maybe = events[^1].SequenceNr;
         await new RecordCommitter(store, s_keys).CommitAsync([write]).WaitAsync(cancellationToken);
         await write.Task;
+        cancellationToken.ThrowIfCancellationRequested();
         _highest.Sure = _highest.Maybe;
     }
 

@@ -37,6 +37,7 @@ internal sealed class KeyWriter(string prefix, Random random) : ICheckedWriter
             await store.CommitAsync(Draw(), cancellationToken);
         }
 
+        cancellationToken.ThrowIfCancellationRequested();
         ApplyUnanswered();
     }
 

@@ -37,7 +37,8 @@ internal sealed class PowerRun : IDisposable
         await Load.VerifyAsync(_cluster.Members);
         for (var round = 1; Cuts.Count < cuts; round++)
         {
-            await Load.RunAsync(CutUnderLoadAsync, abandons: true);
+            var moment = "";
+            await Load.RunAsync(async () => moment = await WaitForMomentAsync(), () => Cut(moment));
             RestorePower();
             if (_random.Next(5) == 0) await CutDuringStartAsync();
 
@@ -56,13 +57,13 @@ internal sealed class PowerRun : IDisposable
         foreach (var disk in _disks) disk.Dispose();
     }
 
-    private async Task CutUnderLoadAsync()
+    private async Task<string> WaitForMomentAsync()
     {
         await Task.Delay(_random.Next(100, 700));
         var trigger = s_triggers.ElementAtOrDefault(_random.Next(s_triggers.Length + 1));
         var isHit = trigger is not null && await _cluster.WaitForNewFileAsync(trigger, s_maxWait, _cluster.Members);
         await Task.Delay(_random.Next(15));
-        Cut(isHit ? $"at a new {trigger} file" : "at a random moment");
+        return isHit ? $"at a new {trigger} file" : "at a random moment";
     }
 
     private async Task CutDuringStartAsync()
