@@ -59,7 +59,7 @@ internal sealed class KeyPrefetch(Replica node)
                     if (PutFields.Read(put, out var fields) is null)
                         index.TryFind(fields.Key.Span, out _);
 
-                // This includes entries without such puts. Otherwise each job would parse all waiting entries.
+                // An entry with nothing to fetch also counts as done. Otherwise each job would parse it again.
                 _fetchedIndex = entry.Index;
                 keysLeft -= puts.Count;
                 if (keysLeft <= 0) return;

@@ -151,8 +151,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     }
 
     /// <summary>
-    /// A crash just after the creation of a segment leaves it without a start position. It is deleted together with its predecessor, and a
-    /// second crash can come between the two. The log then starts in a later segment, if a snapshot covers everything before that.
+    /// Whether this is the first segment, and has no start position. A crash just after its creation leaves it without one, and a crash
+    /// during a later trim makes it the first. Recovery skips it, and LogSnapshotReconciler checks that a snapshot covers its entries.
     /// </summary>
     private bool IsLeftOver(SegmentWindow bytes)
     {

@@ -49,7 +49,7 @@ internal sealed class DiskLimits(DutyContext context)
 
     private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
 
-    /// <summary>Lets a command wait if another program has just filled the disk. A failed write to the log would stop the node.</summary>
+    /// <summary>Holds a command back if another program has just filled the disk. A failed write to the log would stop the node.</summary>
     public Hold? HoldForMeasurement(int commandBytes)
     {
         if (_node.Disk?.IsOutdated(commandBytes) != true) return null;

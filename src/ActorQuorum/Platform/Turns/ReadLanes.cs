@@ -51,7 +51,7 @@ internal sealed class ReadLanes
     public static int DefaultLongSlots => Math.Max(2, Environment.ProcessorCount - 1);
 
     /// <summary>
-    /// How long a long read gives way after each <see cref="ShortSteps"/>. Their threads outnumber the one that applies entries, and each
+    /// The pause of long reads after each <see cref="ShortSteps"/>. Their threads outnumber the one that applies entries, and each
     /// linearizable read waits for that one. Zero also ends the current pauses.
     /// </summary>
     public int PauseMilliseconds
