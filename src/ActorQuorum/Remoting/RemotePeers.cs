@@ -54,8 +54,8 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     /// <summary>
-    /// Refuses all messages from now on, in both directions. Messages that were sent before are still delivered: when the system
-    /// terminates, Akka.Remote flushes its queues for at most <c>akka.remote.flush-wait-on-shutdown</c>.
+    /// Refuses all messages from now on, in both directions. When the system terminates, Akka.Remote still writes the earlier ones, for at
+    /// most <c>akka.remote.flush-wait-on-shutdown</c>. A peer that is slow to read them can lose them.
     /// </summary>
     public void Stop()
     {

@@ -11,6 +11,9 @@ namespace ActorQuorum.Tests.ActorSystems;
 /// <summary>Creates node actor systems on the loopback interface, without starting the node's actors.</summary>
 internal sealed class NodeSystems : IAsyncDisposable
 {
+    /// <summary>For the receiver of a system's last messages. A heartbeat to a closed socket would reset the connection.</summary>
+    public const string NoHeartbeats = "akka.remote.transport-failure-detector.heartbeat-interval = 1h";
+
     // Akka drops messages if a connection takes too long to open, and opening one can take seconds on a busy machine.
     public static readonly Config LongTimeouts = ConfigurationFactory.ParseString(TextSerializer.Settings + """
         akka.remote {

@@ -241,7 +241,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
     public async Task Messages_sent_just_before_a_stop_arrive()
     {
         var one = new TestMember(_systems, 1, akka: "akka.remote { flush-wait-on-shutdown = 30s, shutdown-timeout = 40s }");
-        var two = new TestMember(_systems, 2);
+        var two = new TestMember(_systems, 2, akka: NodeSystems.NoHeartbeats);
         await one.ConnectAsync(two);
 
         // Akka drops what a connection has received if it closes before it has a reader.

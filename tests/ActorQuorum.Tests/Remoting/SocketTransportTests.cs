@@ -6,6 +6,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Tests.ActorSystems;
 using Akka.Actor;
+using Microsoft.Extensions.Time.Testing;
 using static ActorQuorum.Tests.ActorSystems.NodeSystems;
 
 namespace ActorQuorum.Tests.Remoting;
@@ -170,8 +171,9 @@ public sealed class SocketTransportTests
     [Trait("Length", "medium")]
     public async Task Messages_sent_before_a_system_terminates_arrive()
     {
-        await using var systems = new NodeSystems();
-        var two = systems.Create(TestPeerMessage.Settings);
+        // While the link's clock stands still, the receiver sends no receipts.
+        await using var systems = new NodeSystems { LinkTime = new FakeTimeProvider() };
+        var two = systems.Create(TestPeerMessage.Settings + NoHeartbeats);
         var goodbyes = 0;
         Start(two, "receiver", (message, sender) =>
         {
