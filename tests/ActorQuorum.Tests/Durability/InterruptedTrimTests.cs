@@ -16,7 +16,7 @@ public sealed class InterruptedTrimTests
     public void The_log_recovers_after_each_deleted_segment(bool hasEarlierCrashes, bool hasResets)
     {
         var recoveries = 0;
-        for (var seed = 1; seed <= 20; seed++)
+        for (var seed = 1; seed <= 40; seed++)
         {
             var random = new Random(seed);
             var rig = new LogRig();
@@ -35,15 +35,41 @@ public sealed class InterruptedTrimTests
         recoveries.ShouldBeGreaterThan(100);
     }
 
+    /// <summary>The sizes move the end of the second segment across all records, so one ends directly after the truncation.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_log_recovers_when_all_entries_after_a_snapshot_were_replaced(bool isSnapshotInFirstSegment)
+    {
+        var recoveries = 0;
+        for (var sizeBytes = 0; sizeBytes < SegmentBytes; sizeBytes += 5)
+        {
+            var rig = new LogRig();
+            var script = new GroupScript(1);
+            using var log = LogRig.Open(rig.Disk, out _, SegmentBytes);
+            rig.Write(log, [script.Next(5)]);
+            if (isSnapshotInFirstSegment) rig.Write(log, [script.Rebase(5)]);
+            rig.Write(log, [script.Next(1, SegmentBytes)]);
+            rig.Write(log, [script.Next(1, sizeBytes)]);
+            if (!isSnapshotInFirstSegment) rig.Write(log, [script.Rebase(5)]);
+            rig.Write(log, [script.Next(1, newTerm: true, truncateFrom: 6)]);
+            log.Flush();
+            recoveries += TrimAndRecover(rig, log);
+        }
+
+        recoveries.ShouldBePositive();
+    }
+
     private static PersistRequest[] DrawChange(Random random, GroupScript script, RecoveredGroup group, bool hasResets)
     {
         if (group.Entries.Count == 0) return [script.Next(1)];
-        var entry = group.Entries[random.Next(group.Entries.Count)];
-        return random.Next(8) switch
+        var entry = group.Entries[random.Next(2) == 0 ? 0 : random.Next(group.Entries.Count)];
+        return random.Next(6) switch
         {
             0 => [script.Rebase(entry.Index, entry.Term)],
             1 => [script.Next(2, newTerm: true, truncateFrom: entry.Index)],
             2 when hasResets => [script.Next(0, newTerm: true), script.Reset(entry.Index, group.State.Term + 1)],
+            3 or 4 => [script.Next(random.Next(1, 4), random.Next(500))],
             _ => [script.Next(random.Next(1, 12))],
         };
     }

@@ -77,7 +77,7 @@ internal sealed class GroupLogState
             if (!_isBaseProvisional)
                 return $"a truncation from entry {fromIndex} on, but a snapshot has replaced the entries up to {Base.Index}";
 
-            // The truncation reaches back into deleted segments. A later snapshot record establishes the real base.
+            // The truncation reaches back into deleted segments. A later snapshot record or segment start supplies the real base.
             Base = new LogPosition(fromIndex - 1, 0);
         }
 

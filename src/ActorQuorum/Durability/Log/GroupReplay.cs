@@ -75,7 +75,9 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
 
     private string? Begin(LogPosition position)
     {
-        if (_needsStartPosition)
+        // A truncation into deleted segments leaves the last term unknown.
+        bool suppliesTerm = Tail.Last != position && Tail.CanEndAt(position);
+        if (_needsStartPosition || suppliesTerm)
             Tail.BeginProvisional(position);
         _needsStartPosition = false;
         return Tail.CanEndAt(position)
