@@ -69,7 +69,9 @@ public sealed class SimulationRun
             ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
             : null;
         var priorities = options.ChoosesPriorities ? RandomSettings.ChoosePriorities(options.Seed) : null;
-        Cluster = new(options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, Configure);
+        Cluster = new(
+            options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, Configure,
+            build: options.Processors ? new CarelessHandler(options.Seed).AddTo : null);
         Cluster.WriteTraceTo(options.Trace);
         Programs = new(Cluster, options);
         if (options.Leases) Add(new LockWorkload(Programs));
@@ -127,6 +129,7 @@ public sealed class SimulationRun
         if (_options.Leases) StartLeaseClients();
         var committed = new CommittedChanges(Cluster.Invariants.Committed, Cluster.Invariants.Writes);
         if (_options.Bursts) Add(new BurstWriter(Cluster, new(_options.Seed ^ 0xB025_7000), committed));
+        if (_options.Processors) Add(new ProcessorWorkload(Cluster, new(_options.Seed ^ 0x940C_E550), committed));
         if (Cluster.SlowReads is { } reads)
         {
             Add(new OldViewReader(Cluster, reads, committed));
@@ -248,6 +251,7 @@ public sealed class SimulationRun
                 () => Cluster.RepairsInProgress == 0 && Cluster.Members.All(node => node.CanVote && !Cluster.IsOutdated(node)),
                 "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
+            Cluster.RunUntil(() => Cluster.Members.All(node => !node.Actors!.Replica.IsWithdrawn), "every member serves", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);
             _priorities?.Require();

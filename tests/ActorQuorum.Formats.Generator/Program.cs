@@ -6,7 +6,7 @@ const string Usage = """
     usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
       The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
-      give-up and vote. By default, all run.
+      give-up and vote. By default, all these run. The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
     """;
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
@@ -26,6 +26,7 @@ Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
     ["journal-clusters"] = JournalClusterScenario.RunAsync,
     ["give-up"] = GiveUpScenario.RunAsync,
     ["vote"] = VoteScenario.RunAsync,
+    [ProcessorScenario.Name] = ProcessorScenario.RunAsync,
 };
 
 if (args is not [var program, var name, .. var chosen] || !File.Exists(program) || Path.GetFileName(name) != name
@@ -47,7 +48,7 @@ var build = new Build(Path.GetFullPath(program));
 var examples = new ExampleSet();
 foreach (var (scenario, run) in scenarios)
 {
-    if (chosen.Length == 0 || chosen.Contains(scenario)) await run(build, examples);
+    if (chosen.Length == 0 ? scenario != ProcessorScenario.Name : chosen.Contains(scenario)) await run(build, examples);
 }
 
 examples.Save(target);

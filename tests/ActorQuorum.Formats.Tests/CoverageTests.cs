@@ -16,11 +16,11 @@ namespace ActorQuorum.Formats.Tests;
 
 public sealed class CoverageTests
 {
-    /// <summary>Queries are never logged, and <c>aq</c> cannot call a processor.</summary>
-    private static readonly CommandKind[] s_neverLoggedByAq =
+    /// <summary>Queries are never logged.</summary>
+    private static readonly CommandKind[] s_queries =
     [
         CommandKind.Range, CommandKind.LeaseKeepAlive, CommandKind.LeaseTimeToLive, CommandKind.LeaseKeys, CommandKind.Leases,
-        CommandKind.LeaseAccess, CommandKind.HashKV, CommandKind.Process,
+        CommandKind.LeaseAccess, CommandKind.HashKV,
     ];
 
     [Fact]
@@ -51,7 +51,7 @@ public sealed class CoverageTests
         .. Enum.GetValues<RecordKind>().Select(kind => $"record {kind}"),
         .. Enum.GetValues<PositionKind>().Select(kind => $"position {kind}"),
         .. Enum.GetValues<EntryKind>().Select(kind => $"entry {kind}"),
-        .. Enum.GetValues<CommandKind>().Except(s_neverLoggedByAq).Select(kind => $"command {kind}"),
+        .. Enum.GetValues<CommandKind>().Except(s_queries).Select(kind => $"command {kind}"),
         .. Enumerable.Range(0, 256).Where(IsCommandFormat).Select(format => $"command format {format}"),
         "command format 4", "command format 5", "idempotency key",
     ];

@@ -16,7 +16,7 @@ namespace ActorQuorum.Formats.Tests;
 public sealed class StoredExampleTests
 {
     public static TheoryData<string> DataDirectories =>
-        [.. Example.All.Where(name => name.Split('/')[1] is not ("backup" or "transfer" or "vote"))];
+        [.. Example.All.Where(name => name.Split('/')[1] is not ("backup" or "transfer" or "vote" or "processor"))];
 
     public static TheoryData<string> Killed => Example.Named("killed");
 
@@ -143,7 +143,6 @@ public sealed class StoredExampleTests
         file.Current.ToString().ShouldBe(example["epoch"].ShouldHaveSingleItem());
     }
 
-    /// <summary>No example has such a command, because <c>aq</c> has no processors.</summary>
     [Theory]
     [InlineData(1)]
     [InlineData(3)]

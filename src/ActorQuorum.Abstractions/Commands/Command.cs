@@ -101,6 +101,9 @@ internal enum CommandKind : byte
 
     /// <summary>A command: the record of a persistence id, or what a cluster knows about such records.</summary>
     ChangeJournal = 32,
+
+    /// <summary>A command that the leader forms: commands of processors, with what their handlers wrote and answered.</summary>
+    Outcomes = 33,
 }
 
 /// <summary>

@@ -34,6 +34,7 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
         LargeSnapshots = seed % 5 == 0,
         SilentCuts = true,
         Journal = seed % 7 < 3,
+        Processors = seed % 11 < 5,
     };
 
     public string GetReplayCommand(ulong seed) =>

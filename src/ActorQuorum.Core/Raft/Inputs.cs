@@ -21,6 +21,9 @@ internal sealed record Propose(long RequestId, ReadOnlyMemory<byte> Payload) : R
     public long OnlyInTerm { get; init; }
 
     public EntryKind Kind { get; init; } = EntryKind.Command;
+
+    /// <summary>Whether the limit for uncommitted entries does not apply, because the caller has a limit of its own.</summary>
+    public bool IsExemptFromLimit { get; init; }
 }
 
 /// <summary>A client needs an index for a linearizable read.</summary>

@@ -81,7 +81,13 @@ internal sealed record Heartbeat(
 
     /// <summary>The leader's own priority.</summary>
     public int Priority { get; init; } = Candidacy.DefaultPriority;
+
+    /// <summary>How far the leader's state machine is, or null. The core neither sets nor reads it.</summary>
+    public RevisionMark? Applied { get; init; }
 }
+
+/// <summary>The revision of a member's state machine after an entry.</summary>
+internal sealed record RevisionMark(long Index, long Revision);
 
 /// <summary>Answers <see cref="Heartbeat"/>. It contains no log index, because it never waits for the disk.</summary>
 internal sealed record HeartbeatReply(

@@ -8,6 +8,9 @@ internal sealed partial class RaftCore
     private Progress[] _followers = [];
     private long _round;
 
+    /// <summary>Whether this node leads, and is not handing over.</summary>
+    public bool AcceptsProposals => Role == Role.Leader && _transferTo.IsNone;
+
     /// <summary>
     /// Initializes the leader state synchronously, because a proposal may already be waiting in the mailbox.
     /// </summary>
@@ -47,14 +50,14 @@ internal sealed partial class RaftCore
 
     private void OnPropose(Propose propose)
     {
-        if (Role != Role.Leader || !_transferTo.IsNone || (propose.OnlyInTerm != 0 && propose.OnlyInTerm != Term))
+        if (!AcceptsProposals || (propose.OnlyInTerm != 0 && propose.OnlyInTerm != Term))
         {
             _effects.Refused.Add(new(propose.RequestId));
             return;
         }
 
         // Limit uncommitted entries. They stay in the log even if their clients give up, so the log could otherwise grow without bound.
-        if (_log.SizeBetween(CommitIndex, _log.LastIndex) > _options.UncommittedSizeBytes)
+        if (!propose.IsExemptFromLimit && _log.SizeBetween(CommitIndex, _log.LastIndex) > _options.UncommittedSizeBytes)
         {
             _effects.Refused.Add(new(propose.RequestId, IsOverloaded: true));
             return;

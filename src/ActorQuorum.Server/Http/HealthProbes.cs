@@ -93,6 +93,10 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
     {
         // A slow entry can delay even a serializable read, and a restart would only begin the replay again.
         if (consistency == Consistency.Serializable && IServedNode.Of(node)?.Starting is not null) return null;
+
+        // A restart would interrupt the repair.
+        if (consistency == Consistency.Serializable && node.Status.GetOwnProblems().Any(problem => problem.Is(ProblemKind.StateDiffers)))
+            return null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         timeout.CancelAfter(s_readTimeout);
         try

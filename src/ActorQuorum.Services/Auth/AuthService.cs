@@ -183,7 +183,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     /// <summary>Reads the users and roles linearizably.</summary>
     private async Task<(AuthState Auth, ResponseHeader Header)> ReadAsync(ServerCallContext context)
     {
-        var result = await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+        var result = await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, context.CancellationToken);
         return (access.State, node.HeaderAt(result.Revision));
     }
 

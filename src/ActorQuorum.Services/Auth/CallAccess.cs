@@ -131,7 +131,7 @@ internal sealed class CallAccess(
     /// <exception cref="RpcException">The caller is not root, or there are no users and the call comes from another machine.</exception>
     public async Task CheckMemberChangeAsync(ServerCallContext context)
     {
-        await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+        await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, context.CancellationToken);
         CheckAdministration(State, context);
     }
 

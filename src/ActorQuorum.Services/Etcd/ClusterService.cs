@@ -25,7 +25,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
     {
         if (request.Linearizable)
         {
-            await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
+            await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, context.CancellationToken);
         }
 
         var status = node.Status;

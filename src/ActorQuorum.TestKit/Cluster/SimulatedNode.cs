@@ -155,6 +155,9 @@ public sealed partial class SimulatedNode
     /// <summary>Whether the node is out of service. Such a node is not restarted when the faults end.</summary>
     internal bool IsOutOfService { get; set; }
 
+    /// <summary>The keys that faults have ever changed without a log entry.</summary>
+    internal HashSet<string> ChangedKeys { get; } = [];
+
     internal int Number { get; }
 
     internal SimulatedMachine Machine { get; }
@@ -304,6 +307,7 @@ public sealed partial class SimulatedNode
         // A watch could otherwise keep trying to read from the closed files.
         if (Values.Store is { Files.IsEmpty: false }) Watches.Stop();
         _storage?.Dispose();
+        Actors?.Handlers?.Dispose();
         _network.Disconnect(Id);
         if (mode is CrashMode.Tear or CrashMode.Sectors && Disk.HasUnflushedBytes(ValueDirectory)) _invariants.Coverage.Values.TornFiles++;
         Disk.Crash(mode);
@@ -330,9 +334,17 @@ public sealed partial class SimulatedNode
     }
 
     /// <summary>Changes the store without a log entry, to test that the invariants detect the change.</summary>
-    internal void Forge(string key) => Store.Apply(0, StoredText.Put(key, "forged"));
+    internal void Forge(string key)
+    {
+        ChangedKeys.Add(key);
+        Store.Apply(0, StoredText.Put(key, "forged"));
+    }
 
-    internal void FlipBit(string key) => DamagedValue.FlipBit(Store, key);
+    internal void FlipBit(string key)
+    {
+        ChangedKeys.Add(key);
+        DamagedValue.FlipBit(Store, key);
+    }
 
     /// <summary>Returns the newest value of a key directly from the store's index, or null.</summary>
     internal string? Read(string key) => DamagedValue.Read(Store, key);

@@ -65,6 +65,9 @@ public sealed record SimulationOptions
     /// <summary>Whether a client sends bursts of puts, which become batches.</summary>
     internal bool Bursts { get; init; }
 
+    /// <summary>Whether a client calls a processor whose handler is not deterministic.</summary>
+    internal bool Processors { get; init; }
+
     /// <summary>Whether programs store events, and project them.</summary>
     internal bool Journal { get; init; }
 

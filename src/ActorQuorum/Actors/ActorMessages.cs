@@ -50,6 +50,9 @@ internal sealed record ElectionWork(ImmutableArray<object> Messages);
 /// <summary>Changes to write to the log, and the commands among them for which a request on this node waits.</summary>
 internal sealed record PersistWork(PersistRequest Persist, ImmutableArray<Accepted> Accepted);
 
+/// <summary>This node has appended an entry with the outcomes of these requests, in this order.</summary>
+internal sealed record OutcomesAppended(long Index, long Term, long[] RequestIds);
+
 /// <summary>Committed entries to apply, in log order.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries);
 
@@ -73,6 +76,9 @@ internal sealed record SnapshotRequested
 {
     public static SnapshotRequested Instance { get; } = new();
 }
+
+/// <summary>This node's state is wrong, and the leader's must replace it.</summary>
+internal sealed record StateWanted;
 
 /// <summary>A leader's snapshot is durable and replaces this node's state.</summary>
 internal sealed record InstallState(IStateRestore Restore, SnapshotMetadata Metadata);

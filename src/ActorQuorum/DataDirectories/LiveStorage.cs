@@ -57,6 +57,9 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>The commands in the recovered log that refuse an earlier entry.</summary>
     public ImmutableArray<LoggedGiveUp> GiveUps { get; private set; } = [];
 
+    /// <summary>The last command of a processor that the recovered log holds without its outcome, or zero.</summary>
+    public long LastProcessIndex { get; private init; }
+
     /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
 
@@ -130,6 +133,7 @@ internal sealed class LiveStorage : IDisposable
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
                 IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes,
+                LastProcessIndex = StoredLog.FindLastProcessIndex(log, durable.Entries, group.LastNotableIndex),
                 LastNotableIndex = group.LastNotableIndex, Guard = new(files, directory, log), Checks = new(files, directory.Root),
             };
         }

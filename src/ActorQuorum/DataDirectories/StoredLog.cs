@@ -5,6 +5,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Log;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.DataDirectories;
 
@@ -32,6 +33,10 @@ internal static class StoredLog
         group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
         return log;
     }
+
+    public static long FindLastProcessIndex(ILogStore log, IEnumerable<Entry> entries, long lastNotableIndex) =>
+        Load(log, entries.TakeWhile(entry => entry.Index <= lastNotableIndex))
+            .LastOrDefault(entry => entry.Kind == EntryKind.Command && ProcessFields.Is(entry.Payload.Span))?.Index ?? 0;
 
     /// <summary>Returns recovered entries with their commands. It reads about a megabyte at a time.</summary>
     public static IEnumerable<Entry> Load(ILogStore log, IEnumerable<Entry> entries)

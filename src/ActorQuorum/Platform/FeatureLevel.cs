@@ -53,8 +53,11 @@ internal static class FeatureLevel
     /// <summary>The first level at which a journal keeps a record for each id, and an append names its writer.</summary>
     public const int IdRecords = 10;
 
+    /// <summary>The first level at which the log holds the outcomes of processors, so that no member executes their commands.</summary>
+    public const int Outcomes = 11;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 10;
+    public const int Current = 11;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

@@ -27,6 +27,9 @@ internal enum ProblemKind
     /// <summary>Merging or writing the index is behind, so writers are slowed.</summary>
     IndexBacklog = 8,
 
+    /// <summary>The node's state differs from that of other members, so it serves no clients.</summary>
+    StateDiffers = 15,
+
     /// <summary>The node replays its log, or catches up for the first time since its start.</summary>
     Starting = 20,
 
@@ -51,6 +54,15 @@ internal enum ProblemKind
 
     /// <summary>The node leads, and refuses events and snapshots to leave room for leases and locks.</summary>
     JournalFull = 41,
+
+    /// <summary>A handler has given another outcome than on the leader.</summary>
+    ProcessorDiffers = 60,
+
+    /// <summary>A handler has exceeded its time, and is still running.</summary>
+    ProcessorHangs = 61,
+
+    /// <summary>The node has left out a call of a handler, because an earlier process ended in it.</summary>
+    ProcessorCrashed = 62,
 }
 
 /// <param name="Kind">The kind of problem.</param>
@@ -121,6 +133,6 @@ internal sealed class ProblemBoard(MemberId self = default)
     {
         IsWarning = problem.Kind
             is not (ProblemKind.LostValues or ProblemKind.DamagedIndex or ProblemKind.CannotCatchUp or ProblemKind.Starting
-            or ProblemKind.UpkeepBlocked),
+            or ProblemKind.UpkeepBlocked or ProblemKind.StateDiffers),
     };
 }

@@ -36,6 +36,16 @@ internal sealed class Replica(
             Values = store.Values,
         };
 
+    public RevisionCheck Revisions { get; } = new(
+        storage.Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null,
+        storage.Durable.Snapshot.Index, store.Revision);
+
+    /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
+    public bool IsWithdrawn => Revisions.IsInDoubt || View.IsStateWrong;
+
+    /// <summary>Whether even a snapshot of the last applied entry would help.</summary>
+    public bool IsStateUnusable => IsIndexDamaged || View.NeedsOtherState;
+
     public ulong Seed { get; init; }
 
     /// <summary>

@@ -108,6 +108,12 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>Whether the index is damaged, and only a whole snapshot can repair it.</summary>
     public bool NeedsWholeIndex { get; set; }
 
+    /// <summary>Whether a check has found that the majority has another state. The NodeActor sets it.</summary>
+    public bool IsStateWrong { get; set; }
+
+    /// <summary>Whether the StorageActor waits for the snapshot that repairs a wrong state.</summary>
+    public bool NeedsOtherState { get; set; }
+
     /// <summary>How far the upkeep of the index is behind. Each unit halves the rate of writes.</summary>
     public double IndexBacklog { get; set; }
 

@@ -10,7 +10,7 @@ internal enum WaitEnd
     /// <summary>The index is applied. For a command, the entry was its own.</summary>
     Applied,
 
-    /// <summary>Another entry was committed at the command's index, so the command can never take effect (Raft §5.3).</summary>
+    /// <summary>The attempt can never take effect: another entry has its index (Raft §5.3), or its outcome was dropped.</summary>
     Replaced,
 
     /// <summary>A snapshot covers the command's index, so this node cannot tell whether the command took effect.</summary>
@@ -48,6 +48,7 @@ internal sealed class IndexWaiters
     private const int MaxReads = 1 << 20;
 
     private readonly PriorityQueue<Accepted, long> _commands = new();
+    private readonly Dictionary<Accepted, int> _outcomePositions = [];
     private readonly PriorityQueue<long, long> _reads = new();
     private readonly ImmutableArray<EndedWait>.Builder _ended = ImmutableArray.CreateBuilder<EndedWait>();
 
@@ -55,6 +56,17 @@ internal sealed class IndexWaiters
 
     /// <summary>Adds a command that this node has appended to its log as the leader.</summary>
     public void AddCommand(Accepted accepted) => _commands.Enqueue(accepted, accepted.Index);
+
+    /// <summary>Adds the commands of processors whose outcomes share an entry.</summary>
+    public void AddOutcomes(long index, long term, long[] requestIds)
+    {
+        for (var position = 0; position < requestIds.Length; position++)
+        {
+            var accepted = new Accepted(requestIds[position], index, term);
+            _outcomePositions.Add(accepted, position);
+            AddCommand(accepted);
+        }
+    }
 
     /// <summary>Adds a request that needs the state at an index or later. Duties have negative ids.</summary>
     public void AddRead(long requestId, long index)
@@ -68,20 +80,36 @@ internal sealed class IndexWaiters
     /// <summary>Whether this node has appended the next entry to apply, as the leader.</summary>
     public bool IsOwn(Entry next) => _commands.TryPeek(out var first, out _) && (first.Index, first.Term) == (next.Index, next.Term);
 
-    public void EndCommands(Entry applied, CommandResult? result)
+    /// <param name="applied">The entry.</param>
+    /// <param name="result">Its result.</param>
+    /// <param name="outcomes">The results of its commands, if it has outcomes.</param>
+    public void EndCommands(Entry applied, CommandResult? result, ReadOnlySpan<CommandResult?> outcomes = default)
     {
-        while (IsAwaited(applied.Index) && _commands.Dequeue() is var (id, index, term))
-            _ended.Add(term == applied.Term ? new(id, WaitEnd.Applied, index, result) : new(id, WaitEnd.Replaced, index));
+        while (IsAwaited(applied.Index))
+        {
+            var (id, index, term) = Take(out var position);
+            var end = term == applied.Term ? new EndedWait(id, WaitEnd.Applied, index, result) : new(id, WaitEnd.Replaced, index);
+            if (position is { } at && end.End == WaitEnd.Applied)
+                end = new(id, outcomes[at] is null ? WaitEnd.Replaced : WaitEnd.Applied, index, outcomes[at]);
+            _ended.Add(end);
+        }
     }
 
     /// <summary>Returns the waits that have ended since the last call. A command that was skipped lies within a snapshot.</summary>
     public ImmutableArray<EndedWait> TakeEnded(long appliedIndex)
     {
         while (_commands.TryPeek(out _, out var index) && index <= appliedIndex)
-            _ended.Add(new(_commands.Dequeue().RequestId, WaitEnd.Unknown, index));
+            _ended.Add(new(Take(out _).RequestId, WaitEnd.Unknown, index));
         while (_reads.TryPeek(out _, out var index) && index <= appliedIndex) _ended.Add(new(_reads.Dequeue(), WaitEnd.Applied, index));
         var ended = _ended.ToImmutable();
         _ended.Clear();
         return ended;
+    }
+
+    private Accepted Take(out int? outcomePosition)
+    {
+        var accepted = _commands.Dequeue();
+        outcomePosition = _outcomePositions.Remove(accepted, out var position) ? position : null;
+        return accepted;
     }
 }

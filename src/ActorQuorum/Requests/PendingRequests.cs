@@ -18,6 +18,10 @@ internal sealed class PendingRequests(Replica node)
     private readonly LimitOptions _limits = node.Options.Limits;
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
+
+    /// <summary>For commands of processors, the leader that was lost first.</summary>
+    private readonly Dictionary<long, MemberId> _lostLeaders = [];
+
     private long _lastId = node.FirstNumber;
     private long _sizeBytes;
     private long _windowBytes;
@@ -86,6 +90,20 @@ internal sealed class PendingRequests(Replica node)
         request.MayBeApplied = !request.IsQuery;
         if (request.CanRepeat) Defer(request);
         else Fail(request, QuorumError.OutcomeUnknown, reason);
+    }
+
+    /// <summary>Like <see cref="Abandon"/>, but a processor's command tries only two leaders. Its handler may be what ends them.</summary>
+    public void OnLeaderLost(Request request, string reason)
+    {
+        var mayHaveEndedLeader = request.Processor is not null && request.SentTo != node.Self;
+        if (!mayHaveEndedLeader || _lostLeaders.TryAdd(request.Id, request.SentTo) || _lostLeaders[request.Id] == request.SentTo)
+        {
+            Abandon(request, reason);
+            return;
+        }
+
+        Fail(request, QuorumError.OutcomeUnknown,
+            $"two leaders were lost during this call of the processor '{request.Processor}'; check their logs before you retry");
     }
 
     /// <summary>Fails a request whose attempt had no effect, or retries it if an earlier attempt may have been applied.</summary>
@@ -168,6 +186,7 @@ internal sealed class PendingRequests(Replica node)
     public bool Remove(Request request)
     {
         if (!_byId.Remove(request.Id)) return false;
+        _lostLeaders.Remove(request.Id);
 
         // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);

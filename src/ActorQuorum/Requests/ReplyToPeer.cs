@@ -28,5 +28,6 @@ internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forwa
     public void Fail(QuorumError error, string message) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, error, message));
 
     /// <summary>Sends the read index. The follower answers the query itself once it has applied that index.</summary>
-    public void ReadAt(long index) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, null, null, index));
+    public void ReadAt(long index, long revision) =>
+        outbox.Send(follower, new ForwardReply(forward.RequestId, null, null, null, index) { ReadRevision = revision });
 }

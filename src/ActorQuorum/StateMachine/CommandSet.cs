@@ -44,6 +44,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.PurgeJournal] = FeatureLevel.JournalClusters,
         [CommandKind.NoteDelete] = FeatureLevel.JournalClusters,
         [CommandKind.ChangeJournal] = FeatureLevel.IdRecords,
+        [CommandKind.Outcomes] = FeatureLevel.Outcomes,
     }.ToFrozenDictionary());
 
     /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>
@@ -67,7 +68,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
 
         // A program must not propose these commands. Only the node itself adds them to the log.
         if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
-            or CommandKind.CompactPast || (kind == CommandKind.PutBatch && !isFromMember))
+            or CommandKind.CompactPast or CommandKind.Outcomes || (kind == CommandKind.PutBatch && !isFromMember))
             return Refusal.UnknownCommand.At(0);
         if (kind != CommandKind.Process) return null;
         if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);

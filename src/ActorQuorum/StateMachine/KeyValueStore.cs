@@ -36,8 +36,7 @@ internal sealed class KeyValueStore
     public KeyValueStore(
         long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
     {
-        processors ??= ProcessorSet.None;
-        Processors = processors.Names;
+        Handlers = processors ?? ProcessorSet.None;
         Limits = new(answerLimitBytes, memory ?? MemoryBudget.Unlimited);
         _state = new(Limits);
         Current = new(_state, Limits);
@@ -45,7 +44,8 @@ internal sealed class KeyValueStore
         Retries = new(_state, Current);
         Compactions = new(_state, Space, Current);
         Files = new(_state, Current, Compactions);
-        _keys = new(_state, Current, processors);
+        _keys = new(_state, Current, Handlers);
+        Outcomes = new(_state, Current, Retries);
         Leases = new(_state, Current, _keys);
         _cluster = new(_state, Compactions, Leases);
         _losses = new(_state, Current, Compactions);
@@ -53,7 +53,11 @@ internal sealed class KeyValueStore
 
     public CommandSet Commands { get; init; } = CommandSet.Current;
 
-    public ImmutableArray<string> Processors { get; }
+    public ProcessorSet Handlers { get; }
+
+    public ImmutableArray<string> Processors => Handlers.Names;
+
+    public OutcomeCommands Outcomes { get; }
 
     public StoreLimits Limits { get; }
 
@@ -213,8 +217,9 @@ internal sealed class KeyValueStore
         // The checks below read no values. So a write that has met a lost value on one member would pass them on all.
         if (_refusesWrite && KeyWrites.Handles(kind)) return _state.Refuse(Refusal.ValueLost);
 
-        // Each put of a batch has its own caller.
+        // Each command of a batch has its own caller.
         if (kind == CommandKind.PutBatch) return _keys.PutAll(index, new(request));
+        if (kind == CommandKind.Outcomes) return Outcomes.Apply(index, request);
         if (!_state.Auth.IsEnabled) return Dispatch(index, kind, request);
         try
         {

@@ -56,6 +56,55 @@ public sealed class SampleTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Row", "CO-2")]
+    public async Task A_replicated_counter_whose_handler_changes_under_writes()
+    {
+        var shipped = await File.ReadAllTextAsync(Path.Combine(Repository.Root, "config", "cluster.conf"));
+        var file = Programs.Folder.Write(
+            "cluster.conf", $"{shipped}{SampleProcesses.DescribeCluster(3)}actorquorum.limits.request-timeout = 50s");
+        CliProcess[] counters = [.. Enumerable.Range(1, 3).Select(i => Programs.Start("ReplicatedCounter", file, $"n{i}"))];
+        var sum = 0;
+        (await AddAsync(counters[0], "1,000")).ShouldBeFalse();
+
+        for (var at = 0; at < counters.Length; at++)
+        {
+            var restart = RestartAsync(at);
+            while (!restart.IsCompleted)
+            {
+                await AddAsync(counters[(at + 1) % 3], "1");
+                await AddAsync(counters[(at + 2) % 3], "1,000");
+            }
+
+            await restart;
+            (await AddAsync(counters[at], "1")).ShouldBeTrue();
+        }
+
+        foreach (var counter in counters) (await AddAsync(counter, "1,000")).ShouldBeTrue();
+
+        async Task RestartAsync(int at)
+        {
+            counters[at].CloseInput();
+            await counters[at].WaitForExitAsync();
+            counters[at] = Programs.Start("ReplicatedCounter", file, $"n{at + 1}", "v2");
+            await counters[at].WaitForOutputAsync("Type numbers");
+        }
+
+        // Returns false if the command had no effect. Each answer must be the sum of all numbers that were accepted.
+        async Task<bool> AddAsync(CliProcess counter, string number)
+        {
+            await counter.WaitForOutputAsync("Type numbers");
+            var printed = counter.Output.Length;
+            counter.Type(number);
+            await Eventually.HoldsAsync("the counter answers", () => counter.Output.Length > printed, counter.ToString);
+            var answer = counter.Output[printed..].Trim();
+            if (answer.Split(':')[0] is nameof(QuorumError.ProcessorFailed) or nameof(QuorumError.UnknownProcessor)) return false;
+            sum += int.Parse(number, NumberStyles.AllowThousands, CultureInfo.InvariantCulture);
+            answer.ShouldBe($"the sum is {sum}");
+            return true;
+        }
+    }
+
+    [Fact]
     public Task A_worker_that_runs_on_the_leader_only() =>
         Programs.ShouldWorkOnTheLeaderOnlyAsync("LeaderOnlyWorker", @", counted by n\d in term (\d+)");
 

@@ -41,9 +41,9 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void A_stopped_member_does_not_block_commands_and_cannot_rejoin_with_an_old_build()
+    public void Before_the_log_holds_outcomes_a_stopped_member_blocks_no_command_and_cannot_rejoin_with_an_old_build()
     {
-        var cluster = Cluster(4);
+        var cluster = new SimulatedCluster(SimulatedReleases.Older, 3, seed: 4, build: builder => Add(builder, "new"));
         var leader = cluster.RunUntilLeader();
         var stoppedNode = cluster.Nodes.First(node => node != leader);
         RestartWithBuild(cluster, stoppedNode);
@@ -85,7 +85,6 @@ public sealed class RolloutTests
     [Fact]
     public void A_member_that_was_rolled_back_to_an_older_build_is_detected()
     {
-        // The older build can start only because a snapshot covers the commands that it cannot apply.
         var cluster = Cluster(6, options => options with { Snapshot = new() { Entries = 20, TrailingEntries = 5 } });
         var leader = cluster.RunUntilLeader();
         var rolledBackNode = cluster.Nodes.First(node => node != leader);

@@ -37,17 +37,19 @@ public sealed class GenericHostTests
             builder.Configuration.AddInMemoryCollection(Settings("memory", Loopback.FreeAddress()));
             builder.Services.AddActorQuorum(builder.Configuration, quorum =>
             {
-                quorum.AddProcessor("starve", (_, _) => throw new InsufficientExecutionStackException("no stack"));
                 if (stopsHost) quorum.StopHostWhenNodeFails();
             });
             using var host = builder.Build();
             await host.StartAsync().InTime();
             var node = host.Services.GetRequiredService<QuorumNode>();
 
-            (await Should.ThrowAsync<QuorumException>(() => node.EnqueueAsync("starve").InTime()))
+            // A version from the future breaks an invariant of the next put.
+            await node.Store.PutAsync("k", "v").InTime();
+            node.Replica.Store.Index.Put("k"u8, default, revision: 1000);
+            (await Should.ThrowAsync<QuorumException>(() => node.Store.PutAsync("k", "v").InTime()))
                 .Error.ShouldBe(QuorumError.OutcomeUnknown);
 
-            await Should.ThrowAsync<InsufficientExecutionStackException>(() => node.Completion.InTime());
+            await Should.ThrowAsync<Core.InvariantViolationException>(() => node.Completion.InTime());
             var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
             if (stopsHost) await Eventually.ShouldBeAsync(() => lifetime.ApplicationStopping.IsCancellationRequested, "the host stops");
             else lifetime.ApplicationStopping.IsCancellationRequested.ShouldBeFalse();

@@ -164,7 +164,7 @@ public sealed class AppendTests
     [Fact]
     public void A_new_command_of_a_journal_neither_waits_for_an_absent_member_nor_is_refused_during_a_start()
     {
-        var cluster = new SimulatedCluster(SimulatedReleases.Older, 3, 1, node => node);
+        var cluster = new SimulatedCluster(SimulatedReleases.Older with { SupportedLevel = FeatureLevel.IdRecords - 1 }, 3, 1);
         cluster.RunUntilConverged();
         foreach (var node in cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
         var start = cluster.Now;

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Node;
@@ -73,25 +74,49 @@ public sealed class EnqueueTests
     }
 
     [Fact]
-    public async Task A_returning_member_with_an_old_build_stops_with_a_clear_error()
+    public async Task A_returning_member_with_an_old_build_gets_the_writes_of_a_processor()
     {
         await using var cluster = await InMemoryCluster.StartAsync(3, AddAppender);
         var leader = await cluster.LeaderAsync();
         var old = cluster.Nodes.First(node => node != leader).Status.Self.Name;
+        await Eventually.ShouldBeAsync(() => leader.Status.FeatureLevel >= FeatureLevel.Outcomes, "the level rises");
         await cluster[old].StopAsync();
         (await leader.EnqueueAsync("append", "x").InTime()).ToString().ShouldBe("x");
 
         var outdatedNode = await cluster.StartAsync(old);
 
-        var failure = await Should.ThrowAsync<Exception>(() => outdatedNode.Completion.InTime());
-        failure.Message.ShouldContain("the processor 'append', which this program does not have");
+        (await outdatedNode.Store.GetAsync("text").InTime())!.Value.ToString().ShouldBe("x");
+    }
 
-        // This network does not report disconnects, so the leader counts the member until it has been silent for an election
-        // timeout.
-        (await Retry.WhileAsync(() => leader.EnqueueAsync("append", "y"), QuorumError.UnknownProcessor)).ToString().ShouldBe("xy");
-        await outdatedNode.StopAsync().InTime();
-        var upgradedNode = await cluster.StartAsync(old, AddAppender);
-        (await upgradedNode.Store.GetAsync("text").InTime())!.Value.ToString().ShouldBe("xy");
+    [Fact]
+    public async Task A_handler_that_runs_out_of_stack_fails_only_its_command()
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(
+            1, builder => builder.AddProcessor("starve", (_, _) => throw new InsufficientExecutionStackException()));
+
+        var error = await Should.ThrowAsync<QuorumException>(() => cluster["n1"].EnqueueAsync("starve").InTime());
+
+        error.Error.ShouldBe(QuorumError.ProcessorFailed);
+        (await cluster["n1"].Store.PutAsync("k", "v").InTime()).ShouldBe(2);
+    }
+
+    [Fact]
+    public async Task A_handler_that_hangs_does_not_keep_its_node_from_stopping()
+    {
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var result = new TaskCompletionSource<Bytes>();
+        await using var cluster = await InMemoryCluster.StartAsync(1, builder => builder.AddProcessor("hang", (_, _) =>
+        {
+            entered.TrySetResult();
+            return result.Task.Result;
+        }));
+        var call = cluster["n1"].EnqueueAsync("hang");
+        await entered.Task.InTime();
+
+        await cluster["n1"].StopAsync().InTime();
+
+        await Should.ThrowAsync<QuorumException>(call.InTime());
+        result.SetResult(default);
     }
 
     [Theory]

@@ -21,6 +21,7 @@ internal sealed class InvariantSet
     private readonly List<ClusterInvariant> _all;
     private readonly RequestNumbersAreNotReused _requestNumbers = new();
     private readonly OnlyFaultsDamageValues _values;
+    private readonly OnlyDamageIsRepaired _repairs;
     private readonly ReadFilesStay _readFiles = new();
 
     /// <summary>The invariants that see every input and turn of a core. Keep this list short, because it is on the hot path.</summary>
@@ -37,6 +38,7 @@ internal sealed class InvariantSet
         _simulation = simulation;
         Committed = new(nodes, history ?? []);
         Writes = new(Committed, Coverage);
+        _repairs = new(nodes, Coverage);
         _perStep =
         [
             new ReadsConfirmedByMajority(), new HigherTermIsAdopted(), new ActiveLeaderKeepsVotes(), new SilentLeaderIsForgotten(),
@@ -88,6 +90,7 @@ internal sealed class InvariantSet
         if (!node.IsRunning) return;
         Snapshots.CheckNewSnapshot(node);
         _values.Check(node);
+        _repairs.Check(node);
         _readFiles.Check(node);
         var before = _lastViews.GetValueOrDefault(node.Number);
         var now = CoreView.Of(node.Core);

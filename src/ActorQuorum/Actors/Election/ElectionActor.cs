@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Processors;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
@@ -9,7 +10,7 @@ using Akka.Actor;
 namespace ActorQuorum.Actors.Election;
 
 /// <summary>Runs the Raft core. Passes inputs to it, and once per turn publishes its status and carries out its effects.</summary>
-internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore core)
+internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore core, HandlerThread? handlers = null)
     : TurnActor(context, node.Options.Limits.TurnMessages)
 {
     private readonly ActorHost _context = context;
@@ -17,6 +18,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private readonly IdentityLog _identity = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node);
+    private readonly HeartbeatMarks _marks = new(node);
     private readonly LagWatch _lag = new(node);
     private readonly LogRoom _room = new(context, node);
     private readonly LeaderFitness _fitness = new(node);
@@ -36,6 +38,8 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private TimeSpan TickedTime => _context.Now - _context.SkippedTime;
 
     private Func<MemberId, bool> IsNear => field ??= member => !(node.Tally.FindPeer(member)?.Distance >= Round.FarTime);
+
+    private ProcessorGate? Gate => handlers is null ? null : field ??= new(_context, node, core, handlers, Append);
 
     protected override void Handle(object message)
     {
@@ -66,7 +70,9 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
                 _reader.OnRead();
                 Step(read);
                 break;
-            case Propose propose: Step(_giveUps.Admit(propose)); break;
+            case Propose propose when Gate is { } gate: gate.Add(propose); break;
+            case Propose propose: Append(propose); break;
+            case Evaluation evaluation: Gate!.OnEvaluated(evaluation); break;
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
             case Inspection inspection: inspection.AddElection(core, _context.Now); break;
@@ -76,7 +82,9 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
 
     protected override void EndTurn()
     {
+        Gate?.Continue();
         var effects = core.EndTurn();
+        Gate?.MoveRefusalsTo(effects.Refused);
         var before = node.View.Core;
 
         // Publish before anything is sent. A forwarded read must never state an older term than a vote that was already sent.
@@ -116,6 +124,8 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         _hasSnapshotArrived |= input is SnapshotArrived;
     }
 
+    private void Append(Propose propose) => Step(_giveUps.Admit(propose));
+
     private void OnReceived(Received input)
     {
         if (input.Message is AppendEntries append && !_room.Accepts(append, core.Log.LastIndex, _context.Now)) return;
@@ -133,6 +143,8 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         }
 
         Step(input);
+        if (input.Message is Heartbeat { Applied: { } mark, From: var from } && from == core.Leader)
+            node.Revisions.Compare(from, mark.Index, mark.Revision, isLeader: true);
     }
 
     private void OnTick(Tick tick)
@@ -140,6 +152,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         _context.Clock.Tell(ClockMessage.ElectionTicked);
         _pauses.OnTick(TickedTime);
         Step(tick);
+        handlers?.Tick();
         if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);
         _troubles.Check(core, _context.Now);
@@ -159,7 +172,13 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private void Send(RaftMessage message)
     {
         var peer = node.Tally.FindPeer(message.To);
-        if (message is Heartbeat heartbeat) peer?.HeartbeatSent(heartbeat.Round, _context.Now);
+        if (message is Heartbeat heartbeat)
+        {
+            var now = _context.Now;
+            peer?.HeartbeatSent(heartbeat.Round, now);
+            message = _marks.AddTo(heartbeat, now);
+        }
+
         var wasSent = node.Peers.Send(message);
         peer?.RecordSend(wasSent);
     }

@@ -183,7 +183,7 @@ internal sealed class LeaderFitness(Replica node)
     public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
     {
         _committed.Follow(commitIndex, now);
-        return now >= _declinesUntil && appliedIndex >= _committed.Value
+        return now >= _declinesUntil && appliedIndex >= _committed.Value && !node.IsWithdrawn
             && node.View is { IsStopping: false, DiskSpace: DiskSpace.Enough } && !HasAlarm(node.View, node.Self);
     }
 }

@@ -33,14 +33,15 @@ internal sealed class NodeActor : TurnActor
         (_context, _pending) = (context, pending);
         var duty = _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
         var space = new SpaceAlarms(duty);
+        var withdrawal = new Withdrawal(duty);
         var admission = new WriteAdmission(duty);
         var leases = new LeaseKeeper(duty, () => space.HasRoom, admission);
 
         // The leases come after the other duties that can hold a request back, because admitting a request changes them.
         _duties =
         [
-            new MemberLinks(duty), new LevelRollout(duty), admission, space, new ProcessorRollout(duty), leases,
-            new AutoCompaction(duty), new StateChecks(duty), new MemberSurveys(duty),
+            new MemberLinks(duty), withdrawal, new LevelRollout(duty), admission, space, new ProcessorRollout(duty), leases,
+            new AutoCompaction(duty), new StateChecks(duty, withdrawal), new MemberSurveys(duty),
             new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
             new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty),
@@ -119,7 +120,7 @@ internal sealed class NodeActor : TurnActor
     private void SendDutyWork(object work)
     {
         if (work is AwaitIndexes or MeasureSpace) _context.Storage.Tell(work);
-        else if (work is HashState) _context.Upkeep.Tell(work);
+        else if (work is HashState or SetStateAside) _context.Upkeep.Tell(work);
         else _forElection.Add(work);
     }
 

@@ -42,7 +42,7 @@ internal sealed class RequestRouter(
         {
             AcceptCommand(request);
         }
-        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false })
+        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false } && !node.IsWithdrawn)
         {
             node.Tally.LinearizableReads++;
             _reads.Add(request);
@@ -74,6 +74,7 @@ internal sealed class RequestRouter(
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
+        node.Revisions.Compare(from, reply.ReadIndex, reply.ReadRevision, isLeader: true);
         if (reply.Error is not { } error) _answers.AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
 
         // After these two errors, the request had no effect, so it is safe to retry.
@@ -103,7 +104,7 @@ internal sealed class RequestRouter(
         // A former leader may never answer. This node's own core refuses the queries that it still has.
         foreach (var request in hasNewLeader ? pending.GetSent() : [])
             if (request.CanRepeat && request.SentTo != _leader && !(request.IsQuery && request.SentTo == node.Self))
-                pending.Abandon(request, "the leader has changed");
+                pending.OnLeaderLost(request, "the leader has changed");
 
         // Requests that the leader's core refused during a transfer wait for the next tick. Retrying now would be a busy loop.
         if (hasNewLeader || (_leader != node.Self && (!turn.Refused.IsEmpty || turn.Membership is not null))) RouteWaiting();
@@ -128,7 +129,9 @@ internal sealed class RequestRouter(
     /// <summary>Answers a forwarded put from this node's own state machine, which gets the same result as the leader's.</summary>
     public void OnOwnWriteApplied(OwnWrite write)
     {
-        if (_session.Find(write.Number) is { } request && pending.Remove(request)) request.ReplyTo.Answer(write.Result);
+        if (_session.Find(write.Number) is not { } request) return;
+        if (node.IsWithdrawn) pending.Abandon(request, "this member's result may be wrong");
+        else if (pending.Remove(request)) request.ReplyTo.Answer(write.Result);
     }
 
     /// <summary>A snapshot may include forwarded commands that the leader will not answer. A retry returns their results.</summary>
@@ -141,7 +144,7 @@ internal sealed class RequestRouter(
     public void OnPeerLost(MemberId peer)
     {
         foreach (var request in pending.GetSent().Where(request => request.SentTo == peer))
-            pending.Abandon(request, $"the connection to the leader {node.NameOf(peer)} was lost before the answer arrived");
+            pending.OnLeaderLost(request, $"the connection to the leader {node.NameOf(peer)} was lost before the answer arrived");
     }
 
     public void Tick()
@@ -233,7 +236,7 @@ internal sealed class RequestRouter(
 
             // A full store must not refuse the retry of a write that has succeeded.
             if (request.Kind == RequestKind.Command && node.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
-                && node.View.State is var state && state.View.Revision >= earlier.Revision)
+                && node.View.State is var state && state.View.Revision >= earlier.Revision && !node.IsWithdrawn)
                 _answers.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);
             else pending.Refuse(request, hold.Error, hold.Reason!);

@@ -62,7 +62,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             return;
         }
 
-        if (_installedTransfer == offer.Transfer && !node.IsIndexDamaged)
+        if (_installedTransfer == offer.Transfer && !node.IsStateUnusable)
         {
             // The confirmation was sent but lost. The snapshot need not be sent again.
             Answer(from, offer, offer.SizeBytes, SnapshotReceipt.Arrived, null);
@@ -279,7 +279,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Head.Metadata)
             {
                 IsNeededToApply = node.Store.Values?.Blocking is not null || node.Store.Values?.Damaged.Lost.WantedSnapshotIndex > 0,
-                IsStateDamaged = node.IsIndexDamaged,
+                IsStateDamaged = node.IsStateUnusable,
             });
         }
     }

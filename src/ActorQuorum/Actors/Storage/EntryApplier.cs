@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using ActorQuorum.Actors.Processors;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft;
@@ -21,7 +22,7 @@ namespace ActorQuorum.Actors.Storage;
 /// the disk runs on a worker thread. Applying pauses while too many new values wait to be written, and while a command needs a damaged
 /// value.
 /// </summary>
-internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots)
+internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? handlers)
 {
     private const long AnswerBytesPerSlice = 4 << 20;
     private const int MaxPauseMilliseconds = 250;
@@ -38,6 +39,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private readonly Queue<(ImmutableArray<Entry> Entries, TimeSpan AddedAt)> _toApply = new();
     private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
     private readonly ApplyBrake _brake = new(context, node, snapshots);
+    private readonly StateCopy _copy = new(context, node, snapshots);
     private readonly KeyPrefetch _prefetch = new(node);
     private readonly List<OwnWrite> _ownWrites = [];
     private bool _hasSkippedEntries;
@@ -61,7 +63,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// </summary>
     private long _refusedIndex;
 
-    public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _isPaced || _giveUps.Holds(_appliedIndex);
+    public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _isPaced || IsHeld;
 
     /// <summary>Only a sole member refuses a command by itself, and no other member can disagree with its snapshot.</summary>
     public bool AllowsSnapshot => _giveUps.AllowsSnapshot || _refusedIndex > 0;
@@ -69,7 +71,9 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private IEnumerable<Entry> Waiting => _toApply.SelectMany(added => added.Entries);
 
     private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
-        || _store.Values?.New.IsFull == true || _giveUps.Holds(_appliedIndex);
+        || _store.Values?.New.IsFull == true || IsHeld;
+
+    private bool IsHeld => _giveUps.Holds(_appliedIndex) || handlers is { IsRunning: true } || _copy.Holds();
 
     public void SetGiveUps(ImmutableArray<LoggedGiveUp> logged)
     {
@@ -109,11 +113,14 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         ApplySlice();
         _brake.OnSliceApplied();
+        _copy.OnApplied(_appliedIndex);
         if (_store.Current.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
         // The ElectionActor reads the published index in its next turn. Wake it only if it may be waiting for room in the apply window.
-        if (2 * (_appliedIndex - _toldIndex) >= node.Options.Limits.ApplyWindow || _untoldBytes >= node.LogMemoryBytes / 2)
+        // A leader's handlers wait for the index too.
+        if (2 * (_appliedIndex - _toldIndex) >= node.Options.Limits.ApplyWindow || _untoldBytes >= node.LogMemoryBytes / 2
+            || (handlers is not null && node.View.Core.Leader == node.Self))
         {
             (_toldIndex, _untoldBytes) = (_appliedIndex, 0);
             context.Election.Tell(new Applied(_appliedIndex));
@@ -146,12 +153,14 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         Continue();
     }
 
+    public void AwaitOtherState() => _copy.Repair(_appliedIndex);
+
     /// <summary>Replaces the state with a leader's snapshot. The waiting entries that it includes are dropped.</summary>
     public void Install(InstallState install)
     {
         // A blocked node asks for a snapshot, and can get past it in the meantime if the value is healed after all.
         var metadata = install.Metadata;
-        if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && node.IsIndexDamaged))
+        if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && node.IsStateUnusable))
         {
             install.Restore.Install();
             ImmutableArray<Entry> later = [.. Waiting.Where(entry => entry.Index > metadata.Index)];
@@ -162,6 +171,8 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             _giveUps.OnInstalled();
             SetBlocking(null);
             Publish();
+            _copy.OnInstalled();
+            RecordRevision();
             ShowLag();
             snapshots.Restart(metadata);
         }
@@ -207,6 +218,13 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         if (revision <= _reportedPurge || index <= node.Storage.RecoveredIndex) return;
         _reportedPurge = revision;
         context.Upkeep.Tell(new PurgeWanted(revision));
+    }
+
+    /// <summary>Members pass a write that lacks its value in different ways, and agree again only behind the decision.</summary>
+    private void RecordRevision()
+    {
+        if (_giveUps.Logged.IsEmpty && _refusedIndex == 0) node.Revisions.Record(_appliedIndex, _store.Revision);
+        else node.Revisions.Forget();
     }
 
     private void SetBlocking(StoredValue? value)
@@ -271,13 +289,15 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         node.Tally.Applied += _appliedIndex - firstIndex;
     }
 
-    /// <summary>Returns false if the entry is a long command that is not complete yet.</summary>
+    /// <summary>Returns false if the entry must wait, or is a long command that is not complete yet.</summary>
     private bool TryApply(Entry entry, ref long answerBytes)
     {
         Invariant.Check(entry.Index == _appliedIndex + 1, $"entry {entry.Index} was applied after entry {_appliedIndex}");
         CommandResult? result = null;
         if (entry.Kind == EntryKind.Command)
         {
+            if (!_isCommandUnfinished && _copy.IsWantedInsteadOf(entry)) return false;
+            if (handlers is not null && !waiters.IsOwn(entry) && handlers.TryBegin(entry, _toApply.Peek().AddedAt)) return false;
             result = _giveUps.Take(entry.Index) is { } giveUp ? Refuse(entry, giveUp.Values)
                 : _isCommandUnfinished ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
@@ -295,10 +315,11 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         }
 
-        waiters.EndCommands(entry, result);
+        waiters.EndCommands(entry, result, _store.Outcomes.Results);
         snapshots.Add(entry);
         _untoldBytes += entry.SizeBytes;
         (_appliedIndex, _appliedTerm) = (entry.Index, entry.Term);
+        RecordRevision();
         return true;
     }
 }

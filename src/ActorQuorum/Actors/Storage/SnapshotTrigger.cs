@@ -132,6 +132,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
         if (_isCapturing || _applied.Index == 0) return;
         var isIndexFull = (node.Store.Files.IndexFullness >= 1 || IsTreeTooLarge || HasManyTrees) && context.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
+        WaitsForRest = node.Store.Outcomes.Parts.IsOpenAt(_applied.Index);
+        if (WaitsForRest) return;
         if (node.Store.Files.WantsIndexFiles && !TrySealIndex()) return;
         Restart(Metadata);
         if (node.Snapshots is null && !_isRequested)

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Processors;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Platform.Files;
@@ -23,13 +24,13 @@ internal sealed class StorageActor : TurnActor
     private TimeSpan? _unmarkedSince = TimeSpan.Zero;
     private bool _isStopping;
 
-    public StorageActor(ActorHost context, Replica node)
+    public StorageActor(ActorHost context, Replica node, HandlerThread? handlers = null)
         : base(context, node.Options.Limits.TurnMessages)
     {
         (_context, _node) = (context, node);
         _writer = new(context, node);
         _snapshots = new(context, node);
-        _applier = new(context, node, _waiters, _snapshots);
+        _applier = new(context, node, _waiters, _snapshots, handlers is null ? null : new(context, node, handlers));
         context.IsStorageBusy = true;
     }
 
@@ -38,6 +39,7 @@ internal sealed class StorageActor : TurnActor
         switch (message)
         {
             case PersistWork work: Persist(work); break;
+            case OutcomesAppended(var index, var term, var ids): _waiters.AddOutcomes(index, term, ids); break;
             case ApplyWork(var entries): _applier.Add(entries); break;
             case GiveUpsChanged(var logged): _applier.SetGiveUps(logged); break;
             case IndexAdvanced: _applier.EndPause(); break;
@@ -60,6 +62,7 @@ internal sealed class StorageActor : TurnActor
             case SnapshotNeeded(var index): _snapshots.Need(index); break;
             case ValuesMoved: _snapshots.OnValuesMoved(); break;
             case FilesReplaced: _snapshots.OnFilesReplaced(); break;
+            case StateWanted: _applier.AwaitOtherState(); break;
             case InstallState install: _applier.Install(install); break;
             case StopStorage(var stopped):
                 _isStopping = true;

@@ -69,6 +69,7 @@ internal sealed class FileWatch
         CheckSnapshot();
         if (!_isReplaying && _node.Store.Values is { } values) CheckValueFiles(values);
         _node.Storage.Checks.Save(_context.Time.GetUtcNow());
+        _node.Revisions.Save();
     }
 
     private void DeleteLeftovers()

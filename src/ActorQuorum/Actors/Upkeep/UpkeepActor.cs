@@ -16,6 +16,7 @@ namespace ActorQuorum.Actors.Upkeep;
 internal sealed class UpkeepActor : TurnActor
 {
     private readonly ActorHost _context;
+    private readonly Replica _node;
     private readonly UpkeepDisk _disk;
     private readonly SnapshotTaker _taker;
     private readonly SnapshotSender _sender;
@@ -31,6 +32,7 @@ internal sealed class UpkeepActor : TurnActor
         : base(context, node.Options.Limits.TurnMessages)
     {
         _context = context;
+        _node = node;
         _disk = new(context, node, () => _sender!.IsBusy || _exporter!.HasWaiting);
         _taker = new(context, node, _disk);
         _sender = new(context, node, _disk, _taker);
@@ -77,6 +79,7 @@ internal sealed class UpkeepActor : TurnActor
             case CancelExport(var request): _exporter.OnExportCancelled(request); break;
             case ExportEnded(var export): _exporter.OnExportEnded(export); break;
             case HashState work: _hasher.Begin(work); break;
+            case SetStateAside: _exporter.OnExport(new ReplacedState(_context, _node, _disk).CreateRequest()); break;
             case PurgeWanted(var revision): _purger.Request(revision); break;
             case TrimLog(var trim): _disk.Run(trim); break;
             case UpkeepDiskDone: _disk.OnJobCompleted(); break;

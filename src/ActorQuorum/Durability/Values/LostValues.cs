@@ -23,7 +23,7 @@ internal sealed class LostValues
         set => Volatile.Write(ref _blockedIndex, value);
     }
 
-    /// <summary>If this node has applied a write that the cluster has refused, the entry that a new snapshot must include.</summary>
+    /// <summary>If the state machine waits for the leader's snapshot, the entry that this must include. Otherwise zero.</summary>
     public long WantedSnapshotIndex
     {
         get => Volatile.Read(ref _wantedSnapshotIndex);

@@ -19,9 +19,9 @@ internal sealed record RepairMember(MemberId Member, long CheckNumber);
 
 /// <summary>
 /// Detects state corruption. The leader periodically asks all voters for a hash of their state at the same revision. A voter
-/// that differs from the majority deletes its state and receives a snapshot from the leader.
+/// that differs from the majority stops serving, and receives a snapshot from the leader.
 /// </summary>
-internal sealed class StateChecks(DutyContext context) : IDuty
+internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : IDuty
 {
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
     private const int AlarmSpeedupFactor = 10;
@@ -37,9 +37,17 @@ internal sealed class StateChecks(DutyContext context) : IDuty
     private long _checks;
     private DigestRequest? _wanted;
     private long _answeredDigest;
+    private bool _hasOwnAlarm;
+
+    /// <summary>Whether this node's state is newer than any alarm that names it.</summary>
+    private bool _isStateNew = context.Node.Storage.RecoveredIndex == 0;
+
+    /// <summary>When this leader checks an alarm that it has inherited. Null after its first check.</summary>
+    private TimeSpan? _firstCheckAt;
 
     public void Tick()
     {
+        FollowOwnAlarm();
         if (!context.IsLeading || _node.Options.Log.CheckInterval is not { } interval) return;
         if (_alarm.IsReady && _alarmChanges.TryDequeue(out var change)) _alarm.Change(change.Member, change.IsActive);
         if (_check is { } check)
@@ -51,8 +59,8 @@ internal sealed class StateChecks(DutyContext context) : IDuty
 
         // Read the alarms each time instead of caching them, because a new leader may not have applied all alarm entries yet.
         var elapsed = context.Now - _lastCheck;
-        if (elapsed >= interval || (elapsed >= interval / AlarmSpeedupFactor && (_lastCheckFoundMismatch || _alarm.Members.Any())))
-            Begin(interval);
+        var isRepeatDue = elapsed >= interval / AlarmSpeedupFactor || (context.Now >= _firstCheckAt && !context.State.View.Alarms.IsEmpty);
+        if (elapsed >= interval || (isRepeatDue && (_lastCheckFoundMismatch || _alarm.Members.Any()))) Begin(interval);
     }
 
     public void Handle(object message)
@@ -62,6 +70,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
             case Elected:
                 (_check, _lastCheck, _lastCheckFoundMismatch) = (null, context.Now - GetAgeAtElection(), false);
                 _alarmChanges.Clear();
+                _firstCheckAt = context.Now + _node.Options.Election.Timeout;
                 break;
 
             // A former leader must not interrupt this leader's check.
@@ -69,11 +78,20 @@ internal sealed class StateChecks(DutyContext context) : IDuty
             case FromPeer(var from, DigestReply reply): OnReply(from, reply); break;
             case FromPeer(var from, DigestMismatch(var number)) when from == context.Core.Leader && number == _answeredDigest:
                 _answeredDigest = 0;
-                _node.StorageLogger.LogError("{Node} is replacing its damaged state with the leader's state", _node.Name);
-                _node.Repair?.Invoke();
+                _isStateNew = true;
+                withdrawal.Repair();
                 break;
             case StateHashed hashed: OnHashed(hashed); break;
         }
+    }
+
+    /// <summary>An alarm stays until the next check, but a repaired member need not wait for that.</summary>
+    private void FollowOwnAlarm()
+    {
+        var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _node.Self.Value));
+        if (hasAlarm == _hasOwnAlarm) return;
+        _hasOwnAlarm = hasAlarm;
+        withdrawal.SetAccused(hasAlarm && !_isStateNew);
     }
 
     /// <summary>Each voter knows when it last took part in a check. If one is due, a new leader first lets the members connect.</summary>
@@ -87,6 +105,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
     private void Begin(TimeSpan interval)
     {
         _lastCheck = context.Now;
+        _firstCheckAt = null;
         MemberId[] voters = [.. context.Membership.Members.Where(member => !member.IsLearner).Select(member => member.Id)];
 
         // A single voter always agrees with itself. Check it only to clear alarms left over from when there were more voters.
@@ -126,6 +145,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
     private void OnHashed(StateHashed hashed)
     {
         _answeredDigest = hashed.Number;
+        if (hashed.Hash is not null) _isStateNew = false;
         if (hashed.Hash is not null) _node.Storage.Checks.OnStateChecked(context.Clock.GetUtcNow());
         if (hashed.Requester == _node.Self) OnReply(_node.Self, new(hashed.Number, hashed.Hash));
         else _node.Peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
@@ -150,7 +170,7 @@ internal sealed class StateChecks(DutyContext context) : IDuty
         {
             _node.StorageLogger.LogCritical(
                 "Alarm CORRUPT: the keys of the members differ, and no majority agrees. The cluster refuses reads and puts. "
-                + "Find the member with the right data (aq get --endpoints), and reset the others");
+                + "Save a backup from each member, and restore the best one (docs/operate/recovery.md)");
             Raise(MemberId.None);
         }
 
@@ -167,11 +187,11 @@ internal sealed class StateChecks(DutyContext context) : IDuty
         {
             // A damaged leader hands over leadership so as not to spread its state. It first waits for its own CORRUPT alarm to be
             // raised, because the alarm makes the next leader repeat the check sooner.
-            if (_alarm.Members.Contains(_node.Self)) context.Tell(new HandOver(verdict.Agreeing[0]));
+            if (_alarm.Members.Contains(_node.Self)) withdrawal.SetAccused(true);
             return;
         }
 
-        // To Raft, a repair is equivalent to losing a disk. Repair one member at a time, and only if every voter reported a hash.
+        // A member without a disk, or of an older release, loses its log in a repair. So every voter must have reported a hash.
         if (verdict is { IsComplete: true, Damaged: [var damaged, ..] }) context.Tell(new RepairMember(damaged, check.Number));
     }
 

@@ -36,11 +36,13 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
     private long _lastSurvey;
     private TimeSpan _nextReportAt;
     private bool _hadProblems;
+    private bool _wasWithdrawn;
 
     public void Tick()
     {
         CompleteSurveys();
-        if (context.Now < _nextReportAt) return;
+        if (context.Now < _nextReportAt && _node.IsWithdrawn == _wasWithdrawn) return;
+        _wasWithdrawn = _node.IsWithdrawn;
         _nextReportAt = context.Now + s_reportPeriod;
         _node.View.RecentFlushes.Follow(_node.Tally.FsyncSeconds, context.Now);
         _quotas.Update();
@@ -119,6 +121,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
             Trouble = core.Trouble,
             CommitIndex = Math.Max(core.CommitIndex, state.AppliedIndex),
             AppliedIndex = state.AppliedIndex,
+            Revision = _node.Revisions.Find(state.AppliedIndex),
             Uptime = context.Now,
             FreeBytes = _node.Disk?.FreeBytes,
             StateSizeBytes = state.SizeBytes,

@@ -21,10 +21,8 @@ public sealed partial class QuorumBuilder
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it
     /// (docs/dotnet/store.md).
     /// </summary>
-    /// <param name="name">
-    /// The name: 1 to 64 letters, digits, dots, dashes or underscores. Use a new name whenever the handler's behavior changes.
-    /// </param>
-    /// <param name="handler">The function that executes a command. It must be deterministic.</param>
+    /// <param name="name">The name: 1 to 64 letters, digits, dots, dashes or underscores.</param>
+    /// <param name="handler">The function that executes a command.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentException">The name is invalid or already in use.</exception>
     /// <exception cref="InvalidOperationException">There are already 256 processors, which is the maximum.</exception>

@@ -1,5 +1,6 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Processors;
 using ActorQuorum.Actors.Routing;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Actors.Upkeep;
@@ -25,11 +26,12 @@ internal sealed class RaftActors
         Core = new(node.ToRaftOptions(), node.Storage.Durable, context.Now);
         node.View.Core = CoreStatus.From(Core);
         Pending = new(node);
+        Handlers = node.Store.Processors.IsEmpty ? null : new(context, node);
         _delay = new(() => context.Node.Tell(_inbox), TimeProvider.System, () => ThreadPool.PendingWorkItemCount > 0);
         context.Node = context.Start("node", () => new NodeActor(context, node, Pending));
-        context.Storage = context.Start("storage", () => new StorageActor(context, node));
+        context.Storage = context.Start("storage", () => new StorageActor(context, node, Handlers));
         context.Upkeep = context.Start("snapshots", () => new UpkeepActor(context, node));
-        context.Election = context.Start("election", () => new ElectionActor(context, node, Core));
+        context.Election = context.Start("election", () => new ElectionActor(context, node, Core, Handlers));
         context.Clock = context.Start("clock", () => new ClockActor(context));
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
@@ -48,6 +50,9 @@ internal sealed class RaftActors
 
     /// <summary>Owned by the NodeActor. Other threads may only read the counts.</summary>
     public PendingRequests Pending { get; }
+
+    /// <summary>Null if the node has no processors. Dispose it when the actors have ended.</summary>
+    public HandlerThread? Handlers { get; }
 
     public int QueuedRequests => _inbox.Count;
 

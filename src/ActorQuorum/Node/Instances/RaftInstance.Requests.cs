@@ -44,7 +44,8 @@ internal sealed partial class RaftInstance
     public KeyValueView? TryRead()
     {
         var watched = _store.Watches.Source.History.Revision;
-        return Actors.View.State.View is var view && view.Revision >= watched && _reason is null && !HasEnded ? view : null;
+        var view = Actors.View.State.View;
+        return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsWithdrawn ? view : null;
     }
 
     /// <inheritdoc cref="ILeaseKeeper.KeepAliveWithoutPool"/>

@@ -188,6 +188,8 @@ internal sealed partial class RaftInstance
         _environment.Disconnect();
         if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
         await _environment.DisposeAsync().ConfigureAwait(false);
+        Actors.Handlers?.Dispose();
+        if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
         _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
         _storage.Log.Dispose();
         _storage.Dispose();

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Processors;
 using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
@@ -131,7 +132,10 @@ internal sealed class RealEnvironment : IAsyncDisposable
     private IDiskThread StartDisk(string name)
     {
         if (StartOtherDisk is { } start) return start();
-        var disk = new DiskThread(Lifetime, name);
+
+        // A user's handler must not keep the node from stopping.
+        var maxStopTime = name == HandlerThread.Name ? TimeSpan.FromSeconds(1) : Timeout.InfiniteTimeSpan;
+        var disk = new DiskThread(Lifetime, name) { MaxStopTime = maxStopTime };
         _disks.Add(disk);
         return disk;
     }

@@ -2,19 +2,23 @@ using System.Text;
 
 namespace ActorQuorum.Platform.Files;
 
-/// <summary>A small text file that a node can do without. A disk error therefore never stops the node.</summary>
+/// <summary>A small file that a node can do without. A disk error therefore never stops the node.</summary>
 internal static class HintFile
 {
     private const int MaxBytes = 16 << 10;
 
     /// <summary>Returns null if the file is missing or cannot be read.</summary>
-    public static string? Read(IFileSystem files, string path)
+    public static string? Read(IFileSystem files, string path) =>
+        ReadBytes(files, path, MaxBytes) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
+
+    /// <inheritdoc cref="Read"/>
+    public static byte[]? ReadBytes(IFileSystem files, string path, int maxBytes)
     {
         try
         {
             using var file = files.OpenReadAtOnce(path);
-            var bytes = new byte[Math.Min(file.Length, MaxBytes)];
-            return Encoding.UTF8.GetString(bytes, 0, file.Read(0, bytes));
+            var bytes = new byte[Math.Min(file.Length, maxBytes)];
+            return bytes[..file.Read(0, bytes)];
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -5,6 +5,11 @@ internal interface IDiskThread
 {
     /// <summary>Runs the three actions in order. An exception stops the node.</summary>
     void Run(Action write, Action flush, Action done);
+
+    /// <summary>Lets the thread end after its current job, and never waits for it.</summary>
+    void Abandon()
+    {
+    }
 }
 
 /// <summary>A thread that writes and flushes, so that no actor waits for the disk.</summary>
@@ -25,6 +30,9 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         _thread.Start();
     }
 
+    /// <summary>How long <see cref="Dispose"/> waits for the current job.</summary>
+    public TimeSpan MaxStopTime { get; init; } = Timeout.InfiniteTimeSpan;
+
     public void Run(Action write, Action flush, Action done)
     {
         if (_isDisposed) return;
@@ -38,9 +46,14 @@ internal sealed class DiskThread : IDiskThread, IDisposable
     public void Dispose()
     {
         if (_isDisposed) return;
+        Abandon();
+        if (Thread.CurrentThread != _thread) _thread.Join(MaxStopTime);
+    }
+
+    public void Abandon()
+    {
         _isDisposed = true;
         _hasJob.Set();
-        if (Thread.CurrentThread != _thread) _thread.Join();
     }
 
     private void Work()

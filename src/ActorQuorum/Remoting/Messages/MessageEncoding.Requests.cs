@@ -19,6 +19,7 @@ internal static partial class MessageEncoding
         {
             RequestId = (ulong)reply.RequestId,
             ReadIndex = (ulong)reply.ReadIndex,
+            ReadRevision = (ulong)reply.ReadRevision,
             AppliedIndex = (ulong)reply.AppliedIndex,
             Error = reply.Error is { } error ? ToWire(error) : Wire.ForwardError.None,
         };
@@ -58,6 +59,7 @@ internal static partial class MessageEncoding
         var reply = new ForwardReply(Number(m.RequestId), result, FromWire(m.Error), m.HasDetail ? m.Detail : null, Number(m.ReadIndex))
         {
             AppliedIndex = Number(m.AppliedIndex),
+            ReadRevision = Number(m.ReadRevision),
         };
         return reply.IsValid
             ? reply

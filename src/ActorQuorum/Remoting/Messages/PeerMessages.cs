@@ -55,6 +55,9 @@ internal sealed record ForwardReply(long RequestId, CommandResult? Result, Quoru
     /// <summary>The entry that gave the result. The follower answers its client once it has applied this entry. Zero if unknown.</summary>
     public long AppliedIndex { get; init; }
 
+    /// <summary>The leader's revision at the read index. Zero if unknown.</summary>
+    public long ReadRevision { get; init; }
+
     /// <summary>Whether exactly one of the result, the read index and the error is set.</summary>
     public bool IsValid => (Result is null ? 0 : 1) + (Error is null ? 0 : 1) + (ReadIndex == 0 ? 0 : 1) == 1;
 }

@@ -28,6 +28,9 @@ internal sealed record PeerSummary
 
     public long AppliedIndex { get; init; }
 
+    /// <summary>The store's revision at that index. Zero if unknown.</summary>
+    public long Revision { get; init; }
+
     public TimeSpan Uptime { get; init; }
 
     /// <summary>The free disk space. Null if the node stores its data in memory or has not measured the disk yet.</summary>

@@ -20,7 +20,7 @@ internal static class ProgressEncoding
     public static int GetSize(Heartbeat heartbeat) =>
         SizeOf(heartbeat.Group) + SizeOf(heartbeat.Term) + SizeOf(heartbeat.CommitIndex) + SizeOf(heartbeat.Round)
         + SizeOf(heartbeat.Session) + FixedSizeOf(heartbeat.Founding) + SizeOf(heartbeat.CommitTerm)
-        + FixedSizeOf(heartbeat.KnownIncarnation)
+        + FixedSizeOf(heartbeat.KnownIncarnation) + SizeOf(heartbeat.Applied?.Index ?? 0) + SizeOf(heartbeat.Applied?.Revision ?? 0)
         + (heartbeat.Priority == Candidacy.DefaultPriority ? 0 : 1 + Varint.GetSize((uint)heartbeat.Priority));
 
     public static void Write(ref WireWriter writer, AppendEntriesReply reply)
@@ -49,6 +49,8 @@ internal static class ProgressEncoding
         // The field is optional, so a zero is written too.
         if (heartbeat.Priority == 0) writer.Raw([9 << 3, 0]);
         else if (heartbeat.Priority != Candidacy.DefaultPriority) writer.Number(9, heartbeat.Priority);
+        writer.Number(10, heartbeat.Applied?.Index ?? 0);
+        writer.Number(11, heartbeat.Applied?.Revision ?? 0);
     }
 
     public static AppendEntriesReply ReadReply(in MessageHeader header, ReadOnlySpan<byte> body)
@@ -82,7 +84,7 @@ internal static class ProgressEncoding
 
     public static Heartbeat ReadHeartbeat(in MessageHeader header, ReadOnlySpan<byte> body)
     {
-        long term = 0, commitIndex = 0, round = 0, session = 0, commitTerm = 0;
+        long term = 0, commitIndex = 0, round = 0, session = 0, commitTerm = 0, appliedIndex = 0, revision = 0;
         ulong founding = 0, knownIncarnation = 0;
         int group = 0, priority = Candidacy.DefaultPriority;
         var reader = new WireReader(body);
@@ -99,6 +101,8 @@ internal static class ProgressEncoding
                 case 7 << 3: commitTerm = Number(reader.Varint()); break;
                 case 8 << 3 | Fixed: knownIncarnation = reader.Fixed64(); break;
                 case 9 << 3: priority = ToPriority((uint)reader.Varint()); break;
+                case 10 << 3: appliedIndex = Number(reader.Varint()); break;
+                case 11 << 3: revision = Number(reader.Varint()); break;
                 default: reader.Skip(); break;
             }
         }
@@ -107,6 +111,7 @@ internal static class ProgressEncoding
         return new(group, header.From, header.To, term, header.Incarnation, commitIndex, round)
         {
             Session = session, Founding = founding, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,
+            Applied = revision == 0 ? null : new(appliedIndex, revision),
         };
     }
 

@@ -139,6 +139,15 @@ internal sealed class KeyIndex : IKeyIndex
         };
     }
 
+    /// <summary>Like <see cref="Fork"/>, but from a frozen root and on any thread. No index can take over the edits.</summary>
+    public static KeyIndex CreateDraft(KeyIndexRoot frozen)
+    {
+        // No node of the frozen tree has such a low edition, so each is copied before its first edit.
+        var draft = new KeyIndex { _edition = long.MinValue, _parent = frozen };
+        draft.TakeOver(frozen);
+        return draft;
+    }
+
     /// <summary>Takes over the edits of a fork. They become the revision in progress.</summary>
     public void Adopt(KeyIndex fork)
     {
@@ -160,6 +169,12 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Makes a final put that reads no file. <paramref name="below"/> comes from <see cref="FindBelowTree"/>.</summary>
     public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>
         Apply(new(key, revision, _edition, RunSet.Empty) { Value = value, Previous = below, IsInPlace = HasFiles && below is null });
+
+    /// <summary>Like <see cref="PutOver"/>, but deletes the key if it exists.</summary>
+    public void DeleteOver(KeyVersion? below, ReadOnlySpan<byte> key, long revision)
+    {
+        if ((_root.Find(key) ?? below) is { IsLive: true } current) Delete(current, revision);
+    }
 
     /// <summary>
     /// One array is less work for the collector than many. It suits values that leave the memory together: either with their tree, or

@@ -5,7 +5,7 @@ namespace ActorQuorum.StateMachine.Processors;
 
 /// <summary>
 /// A value that the garbage collector can free while a processor still refers to it. It is read again when it is needed. So a handler that
-/// collects the values of a large range cannot exhaust the memory, which would stop every member at the same entry.
+/// collects the values of a large range cannot exhaust the memory.
 /// </summary>
 internal sealed class CollectableValue : MemoryManager<byte>
 {

@@ -22,6 +22,12 @@ internal struct ProcessFields : IWireFields
 
     public ReadOnlyMemory<byte> Payload { get; private set; }
 
+    public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.Process, ..];
+
+    /// <summary>Reads a whole command that has been validated.</summary>
+    public static ProcessFields Of(ReadOnlyMemory<byte> command) =>
+        Command.TryDecode(command, out _, out var request) && Read(request, out var fields) is null ? fields : default;
+
     public static Refusal? Read(ReadOnlyMemory<byte> request, out ProcessFields fields)
     {
         fields = default;

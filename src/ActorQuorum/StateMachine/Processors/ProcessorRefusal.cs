@@ -37,6 +37,15 @@ internal static class ProcessorRefusal
     public static Refusal Failed(string name) => new(
         FailedCode, $"actorquorum: the processor '{name}' failed, and its changes were discarded; the log of each node has the error");
 
+    public static Refusal TimedOut(string name, TimeSpan limit) => new(FailedCode, FormattableString.Invariant(
+        $"actorquorum: the processor '{name}' did not return within {limit.TotalSeconds:0.#} s, and its changes were discarded"));
+
+    public static Refusal KeepsHanging(string name, string leader) => new(
+        FailedCode, $"actorquorum: too many calls of the processor '{name}' hang on {leader}; correct the handler, and restart {leader}");
+
+    public static Refusal Crashed(string name, string leader) => new(
+        FailedCode, $"actorquorum: the process of {leader} ended while the processor '{name}' ran this command, which has had no effect");
+
     private static string FormatList(IReadOnlyCollection<string> members)
     {
         var shown = members.Order(StringComparer.Ordinal).Take(MaxListedMembers).ToList();

@@ -15,6 +15,9 @@ internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet 
 
     public bool HasChanged { get; private set; }
 
+    /// <summary>Whether the index is a private copy. Otherwise it is the store's, and every member must get the same result.</summary>
+    public bool IsDraft { get; init; }
+
     /// <summary>Runs a command. Returns null, or the reason why it was refused. A refused command changes nothing.</summary>
     /// <exception cref="MissingProcessorException">This node does not have the processor and must stop.</exception>
     public Refusal? Execute(in ProcessFields fields, long logIndex)
@@ -68,10 +71,9 @@ internal sealed class ProcessorRun(IKeyIndex index, long revision, ProcessorSet 
             Result = result.ToArray();
             return transaction.ExceededLimit is { } overrun ? ProcessorRefusal.RefusedByHandler(name, overrun) : null;
         }
-        catch (Exception e) when (e is not (OutOfMemoryException or InsufficientExecutionStackException))
+        catch (Exception e) when (IsDraft || e is not (OutOfMemoryException or InsufficientExecutionStackException))
         {
-            // A deterministic handler throws the same exception on every node, so it is safe to refuse the command. Running out of memory
-            // or stack depends on the machine, so those exceptions are not caught and stop the node.
+            // Running out of memory or stack depends on the machine. In the store's index, those exceptions stop the node.
             if (transaction.ExceededLimit is { } overrun) return ProcessorRefusal.RefusedByHandler(name, overrun);
             if (transaction.Unavailable is not null) return null;
             if (e is ProcessorException) return ProcessorRefusal.RefusedByHandler(name, e.Message);

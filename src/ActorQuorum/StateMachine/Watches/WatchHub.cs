@@ -31,6 +31,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private readonly List<Watch> _ready = [];
     private volatile WatchSource _source = new(history, compacted, RunSet.Empty);
     private volatile bool _isStopped;
+    private volatile bool _isSuspended;
     private int _count;
     private int _waiting;
     private int _isScheduled;
@@ -60,7 +61,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>The keys of the published state. A watch that is behind searches them.</summary>
     public IKeyReader? Published { get; set; }
 
-    public bool IsStopped => _isStopped;
+    public bool IsStopped => _isStopped || _isSuspended;
 
     public int Count => Volatile.Read(ref _count);
 
@@ -115,10 +116,17 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>Closes all watches when the node stops.</summary>
     public void Stop()
     {
+        _isStopped = true;
+        SetSuspended(true);
+    }
+
+    /// <summary>Closes all watches, and those that open meanwhile, because the store's changes may be wrong.</summary>
+    public void SetSuspended(bool isSuspended)
+    {
         var woken = new List<Watch>();
         lock (_gate)
         {
-            _isStopped = true;
+            _isSuspended = isSuspended;
             WakeAll(woken);
         }
 
@@ -150,7 +158,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     {
         lock (_gate)
         {
-            if (_isStopped || watch.Group is null) return false;
+            if (IsStopped || watch.Group is null) return false;
             if (_waiting == 0) _matchedRevision = Math.Min(watch.Next - 1, _source.History.Revision);
             else if (_matchedRevision >= watch.Next) return false;
             watch.IsWaiting = true;

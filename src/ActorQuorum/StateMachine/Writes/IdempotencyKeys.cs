@@ -83,12 +83,12 @@ internal sealed class IdempotencyKeys
     {
         var table = new IdempotencyKeys();
         Span<byte> key = stackalloc byte[16];
-        for (var (count, previous) = (source.ReadNumber(), 0L); count > 0; count--)
+        for (var (count, previous) = (source.ReadNumber(), 1L); count > 0; count--)
         {
             source.Read(key);
             var write = new KeyedWrite(BinaryPrimitives.ReadUInt128LittleEndian(key), (uint)source.ReadNumber());
             var kept = new Kept(write, source.ReadNumber(), table._kept.Read(source));
-            if (kept.Index <= previous || table.IsFull || table._byKey.ContainsKey(write.Key))
+            if (kept.Index < previous || table.IsFull || table._byKey.ContainsKey(write.Key))
                 throw source.Damaged("its idempotency keys are out of order, repeated or too many");
             previous = kept.Index;
             table.Add(kept);

@@ -6,6 +6,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
@@ -46,8 +47,8 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (_store.Revision == before) return;
 
-        // Each put of a batch has its own revision.
-        if (PutBatch.Is(entry.Payload.Span))
+        // Each command of a batch has its own revision.
+        if (PutBatch.Is(entry.Payload.Span) || OutcomeParts.Is(entry.Payload.Span))
             for (var revision = before + 1; revision < _store.Revision; revision++)
                 Compare(revision, _store.View.Keys.Scan(s_all, revision));
         Compare(_store.Revision, _store.View.Keys.Scan(s_all));

@@ -5,7 +5,8 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 
 /// <summary>
 /// Raft figure 13: a follower installs a snapshot only if the leader of its term sent it, and only if its log lacks the snapshot's last
-/// entry. Otherwise it could discard entries that it has acknowledged. The exception is a follower that a damaged value blocks.
+/// entry. Otherwise it could discard entries that it has acknowledged. The exceptions are a follower that a damaged value blocks,
+/// one that repairs its state, and one that would have to execute a processor's command again.
 /// </summary>
 internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) : ClusterInvariant
 {
@@ -24,6 +25,9 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
             return;
         }
 
+        var replica = node.Actors!.Replica;
+        var avoidsOwnState = replica.View.NeedsOtherState || replica.Storage.LastProcessIndex > node.AppliedIndex;
+        if (isNeeded && avoidsOwnState && term >= node.Core.Term) return;
         coverage.UnneededSnapshots++;
         _receivedUnneeded.Add(node.Number);
     }

@@ -81,7 +81,11 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             $"{node.Name} has a snapshot up to entry {metadata.Index} of term {metadata.Term}, but the committed term is {term}");
         AddProcessors(node.Builder);
         var expected = ExpectedAt(metadata.Index);
-        foreach (var digest in ReadDigests(node, snapshot))
+
+        // A repair first saves the wrong state. This check can undo only the damage of the random faults.
+        var savesDamage = node.Actors!.View is { IsStateWrong: true, NeedsOtherState: false }
+            && node.ChangedKeys.Any(key => key != DamagedValue.Key);
+        foreach (var digest in savesDamage ? [] : ReadDigests(node, snapshot))
         {
             Require(
                 digest == expected.Digest,

@@ -1,0 +1,71 @@
+using System.Globalization;
+using ActorQuorum.Core;
+using ActorQuorum.Processors;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>A handler that adds one to a count, and is not deterministic. The seed chooses its slips.</summary>
+internal sealed class CarelessHandler
+{
+    public const string Name = "count";
+
+    /// <summary>No other client writes the keys with this prefix.</summary>
+    public const string Key = "processed";
+
+    /// <summary>With the small messages of some seeds, a value of this length spreads an outcome over several entries.</summary>
+    private const int LongValueLength = 700;
+
+    private readonly SplitMix64 _random;
+    private readonly Slips _slips;
+    private readonly Dictionary<SimulatedProcess, Build> _builds = [];
+
+    public CarelessHandler(ulong seed)
+    {
+        _random = new(seed ^ 0xCA4E_1E55);
+        _slips = (Slips)(1 + _random.Below((int)Slips.All));
+    }
+
+    [Flags]
+    private enum Slips
+    {
+        ChangesAtRestart = 1,
+        ThrowsOnSomeMembers = 2,
+        ReadsClock = 4,
+        KeepsStateInField = 8,
+        All = 15,
+    }
+
+    /// <summary>A value has the count, the payload of its command, and what the slips add.</summary>
+    public static int ReadCount(string? value) => value is null ? 0 : int.Parse(value.Split(' ')[0], CultureInfo.InvariantCulture);
+
+    public void AddTo(QuorumBuilder builder) => builder.AddProcessor(Name, Handle);
+
+    private Bytes Handle(ProcessorTransaction store, Bytes payload)
+    {
+        var process = SimulatedProcess.Running;
+        var build = process is null ? new(Version: 0, LacksLibrary: false) : GetBuild(process);
+        var number = int.Parse(payload.Span, CultureInfo.InvariantCulture);
+        var time = _slips.HasFlag(Slips.ReadsClock) ? process?.Clock.GetUtcNow().Ticks : 0;
+        if (_slips.HasFlag(Slips.KeepsStateInField)) build.Calls++;
+        var value = FormattableString.Invariant($"{ReadCount(store.Get(Key)?.ToString()) + 1} {number} {time} {build.Calls}");
+        store.Put(Key, value);
+        if (build.LacksLibrary) throw new FileNotFoundException("an assembly is missing");
+        if (number % 7 == build.Version) throw new FormatException("this version cannot parse the payload");
+        if (number % 11 == 0) store.Put($"{Key}/long", new string('x', LongValueLength));
+        else store.Delete($"{Key}/long");
+        return value;
+    }
+
+    private Build GetBuild(SimulatedProcess process)
+    {
+        if (_builds.TryGetValue(process, out var build)) return build;
+        var version = _slips.HasFlag(Slips.ChangesAtRestart) ? _random.Below(3) : 0;
+        return _builds[process] = new(version, _slips.HasFlag(Slips.ThrowsOnSomeMembers) && _random.Below(4) == 0);
+    }
+
+    private sealed record Build(long Version, bool LacksLibrary)
+    {
+        public int Calls { get; set; }
+    }
+}

@@ -1,0 +1,97 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Invariants.Clients;
+
+namespace ActorQuorum.TestKit.Programs;
+
+/// <summary>
+/// Counts with a <see cref="CarelessHandler"/>, and with plain transactions on the same key. The count must rise in steps of one. Each
+/// acknowledged command must be in the key's history once, with the value and the revision of its answer.
+/// </summary>
+internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed) : IWorkload
+{
+    private const string Guarantee = "CommandHasOneOutcome";
+    private const int MaxCommands = 5;
+
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan s_maxRivalDelay = TimeSpan.FromMilliseconds(3);
+
+    /// <summary>The payload of a command is its position in this list.</summary>
+    private readonly List<SimulatedRequest> _commands = [];
+
+    private string? _lastSeen;
+    private bool _isStopped;
+
+    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxPause), () =>
+    {
+        if (_isStopped) return;
+        var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+
+        // At lower levels, every member executes a command, so its handler must be deterministic.
+        if (node.IsRunning && node.Level >= FeatureLevel.Outcomes) SendBurst(node);
+        Start();
+    });
+
+    public void Finish(double withinSeconds)
+    {
+        _isStopped = true;
+        cluster.RunUntil(() => _commands.TrueForAll(command => command.IsEnded), "every processor command has ended", withinSeconds);
+        var history = committed.All.Where(change => change.Key == CarelessHandler.Key).ToList();
+        foreach (var (position, change) in history.Index())
+            if (CarelessHandler.ReadCount(change.Value) != position + 1)
+                throw new GuaranteeViolationException(Guarantee, $"the count goes from '{change.Previous}' to '{change.Value}'");
+
+        var byCommand = history.ToLookup(change => change.Value!.Split(' ')[1]);
+        foreach (var (number, command) in _commands.Index()) Check(number, command, [.. byCommand[$"{number}"]]);
+    }
+
+    private static void Check(int number, SimulatedRequest command, CommittedChange[] changes)
+    {
+        var answer = ReadAnswer(command);
+        var isRight = answer is not null ? changes is [var only] && only.Revision == command.Result!.Revision && only.Value == answer
+            : command.Error == QuorumError.OutcomeUnknown ? changes.Length <= 1
+            : changes.Length == 0;
+        if (isRight) return;
+        throw new GuaranteeViolationException(
+            Guarantee,
+            $"the command {number} has written [{string.Join(", ", changes.AsEnumerable())}], "
+            + $"but its answer is {answer} {command.Result} {command.Error}");
+    }
+
+    private static string? ReadAnswer(SimulatedRequest command) =>
+        command.Result is { IsSuccess: true } result ? Encoding.UTF8.GetString(result.Payload.Span) : null;
+
+    private void SendBurst(SimulatedNode node)
+    {
+        for (var left = 1 + random.Below(MaxCommands); left > 0; left--)
+        {
+            var command = cluster.Send(node, RequestKind.Command, Consistency.Linearizable, CreateCommand());
+            command.Completed = () => _lastSeen = ReadAnswer(command) ?? _lastSeen;
+            _commands.Add(command);
+        }
+
+        var expected = _lastSeen;
+        var next = $"{CarelessHandler.ReadCount(expected) + 1} rival";
+        cluster.Simulation.After(
+            random.Between(TimeSpan.Zero, s_maxRivalDelay), () => cluster.CompareAndSet(node, CarelessHandler.Key, expected, next));
+    }
+
+    /// <summary>Some commands have an idempotency key. Some have a number that the store refuses after the handler has run.</summary>
+    private ReadOnlyMemory<byte> CreateCommand()
+    {
+        var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture));
+        var command = ProcessFields.Encode(CarelessHandler.Name, payload);
+        return random.Below(8) switch
+        {
+            0 => WriteEnvelope.AddNumber(command.Span, new(Session: 1, _commands.Count, Floor: 0, Since: long.MaxValue)),
+            < 4 => WriteEnvelope.AddKey(command.Span, payload),
+            _ => command,
+        };
+    }
+}

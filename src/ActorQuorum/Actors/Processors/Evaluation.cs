@@ -1,0 +1,116 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using Akka.Actor;
+using Google.Protobuf;
+
+namespace ActorQuorum.Actors.Processors;
+
+/// <summary>
+/// Runs the handlers of waiting commands on the leader's applied state, and encodes their outcomes. It can end before the last command,
+/// because other writes wait meanwhile. It is then sent to the ElectionActor.
+/// </summary>
+internal sealed class Evaluation(
+    ActorHost context, Replica node, HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
+{
+    public const int MaxCommands = 256;
+
+    /// <summary>No further handler starts once the outcomes have this size.</summary>
+    private const int MaxBytes = 256 << 10;
+
+    private const int MinPartBytes = 256;
+
+    /// <summary>No further handler starts after this time.</summary>
+    private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
+
+    private readonly IDisposable? _files = state.View.Index.Older.Pin();
+    private readonly OutcomeBatch _batch = new();
+    private readonly HashSet<(long Session, long Number)> _numbers = [];
+    private readonly HashSet<Bytes> _idempotencyKeys = [];
+
+    /// <summary>How many of the commands have an outcome. Zero if the first one needs data that cannot be read now.</summary>
+    public int Count => _batch.Outcomes.Count;
+
+    /// <summary>The commands for the log.</summary>
+    public List<ReadOnlyMemory<byte>> Parts { get; private set; } = [];
+
+    public void Run()
+    {
+        var draft = new ProcessorDraft(state.View.Index, state.View.Revision, node.Store.Handlers);
+        var endsAt = context.Now + s_maxDuration;
+        var sizeBytes = 0;
+        foreach (var command in commands)
+        {
+            if (Evaluate(draft, command) is not { } outcome) return;
+            Add(outcome);
+            sizeBytes += outcome.CalculateSize();
+            if (sizeBytes >= MaxBytes || context.Now >= endsAt) return;
+        }
+    }
+
+    public void End(bool hasHung)
+    {
+        if (hasHung) Add(Fail(ProcessorRefusal.TimedOut(ProcessFields.Of(commands[Count]).Name, thread.TimeLimit)));
+        _files?.Dispose();
+        var limits = node.Options.Limits;
+        Parts = OutcomeParts.Encode(_batch, Math.Max(MinPartBytes, Math.Min(limits.AppendSizeBytes, limits.RequestSizeBytes) / 2));
+        context.Election.Tell(this);
+    }
+
+    private static CommandOutcome Fail(Refusal refusal) =>
+        new() { Source = OutcomeSource.Leader, Code = refusal.Code, Error = refusal.Error };
+
+    /// <summary>All attempts of a command have its write number, and no other command has it.</summary>
+    private static long Identify(ReadOnlyMemory<byte> command)
+    {
+        var number = WriteEnvelope.Open(command, out _).Number;
+        var id = number is { } write ? unchecked(write.Session + write.Number) : Crc32C.Append(0, command.Span);
+        return long.MinValue + (id & (long.MaxValue >> 1));
+    }
+
+    private void Add(CommandOutcome outcome)
+    {
+        outcome.Command = UnsafeByteOperations.UnsafeWrap(commands[Count]);
+        _batch.Outcomes.Add(outcome);
+    }
+
+    private CommandOutcome? Evaluate(ProcessorDraft draft, ReadOnlyMemory<byte> command)
+    {
+        if (IsAnsweredByStore(command)) return new() { Source = OutcomeSource.Store };
+        var fields = ProcessFields.Of(command);
+        var name = fields.Name;
+        var call = Identify(command);
+        if (thread.CountHungCalls(name) >= HandlerThread.MaxHungCalls) return Fail(ProcessorRefusal.KeepsHanging(name, node.Name));
+        if (thread.Note.FatalCalls.Contains(call))
+        {
+            thread.Problems.OnCrashed(name);
+            return Fail(ProcessorRefusal.Crashed(name, node.Name));
+        }
+
+        try
+        {
+            thread.Note.Begin(call);
+            return thread.Call(name, () => draft.Evaluate(fields, state.AppliedIndex + 1));
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return failure.Value is { } value && node.Store.Values!.Damaged.Lost.Contains(value) ? Fail(Refusal.ValueLost) : null;
+        }
+    }
+
+    /// <summary>Keeps repeated and forbidden commands from the handler. The store decides when it applies the entry.</summary>
+    private bool IsAnsweredByStore(ReadOnlyMemory<byte> command)
+    {
+        var envelope = WriteEnvelope.Open(command, out _);
+        if (envelope.Number is { } write && !_numbers.Add((write.Session, write.Number))) return true;
+        if (!envelope.Key.IsEmpty && !_idempotencyKeys.Add(envelope.Key)) return true;
+        return node.Store.Retries.FindEarlierResult(command) is not null
+            || !Command.TryDecode(command, out var kind, out var request, out var caller)
+            || (AccessRules.CheckRoot(state.View.Auth, caller) ?? state.View.Alarms.Restrict(kind, request)) is not null;
+    }
+}

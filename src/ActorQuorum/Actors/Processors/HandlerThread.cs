@@ -1,0 +1,168 @@
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Actors.Processors;
+
+/// <summary>Work that calls handlers through <see cref="HandlerThread.Call"/>. It must not change its own fields during a call.</summary>
+internal interface IHandlerJob
+{
+    void Run();
+
+    /// <summary>Called once, on any thread: after <see cref="Run"/>, or when one of its calls has been given up.</summary>
+    void End(bool hasHung);
+}
+
+/// <summary>
+/// Runs all handlers of a node, one at a time. .NET cannot abort a thread. So if a handler exceeds its time, it keeps that thread, and the
+/// work continues on a new one. At most two jobs wait: one of the <see cref="ProcessorGate"/>, and one of the <see cref="OutcomeCheck"/>.
+/// </summary>
+internal sealed class HandlerThread : IDisposable
+{
+    public const string Name = "handlers";
+
+    /// <summary>A node keeps at most this many threads for the hung calls of one processor.</summary>
+    public const int MaxHungCalls = 8;
+
+    private static readonly TimeSpan s_minTimeLimit = TimeSpan.FromSeconds(5);
+
+    /// <summary>The part of a request's time that remains for logging the failure of its handler.</summary>
+    private static readonly TimeSpan s_answerTime = TimeSpan.FromSeconds(2);
+
+    private readonly ActorHost _context;
+    private readonly TimeSpan _maxTickTime;
+    private readonly Lock _gate = new();
+    private readonly Queue<IHandlerJob> _jobs = new();
+    private readonly List<string> _hung = [];
+    private IDiskThread? _thread;
+    private RunningCall? _call;
+
+    public HandlerThread(ActorHost context, Replica node)
+    {
+        _context = context;
+        _maxTickTime = node.Options.Election.Timeout;
+        TimeLimit = new(Math.Max(s_minTimeLimit.Ticks, (node.Options.Limits.RequestTimeout - s_answerTime).Ticks));
+        Note = new(node.Snapshots?.Files, node.Options.DataDirectory);
+        Problems = new(context, node);
+    }
+
+    public TimeSpan TimeLimit { get; }
+
+    public CallNote Note { get; }
+
+    public ProcessorProblems Problems { get; }
+
+    public int CountHungCalls(string processor)
+    {
+        lock (_gate) return _hung.Count == 0 ? 0 : _hung.Count(processor.Equals);
+    }
+
+    public void Add(IHandlerJob job)
+    {
+        lock (_gate)
+        {
+            _jobs.Enqueue(job);
+            if (_jobs.Count == 1) Start(job);
+        }
+    }
+
+    /// <summary>Makes a call for the running job. If the call is given up meanwhile, this method does not return to that job.</summary>
+    public T Call<T>(string processor, Func<T> call)
+    {
+        var running = new RunningCall(processor) { CountedUntil = _context.Now };
+        lock (_gate) _call = running;
+        try
+        {
+            return call();
+        }
+        finally
+        {
+            OnReturned(running);
+        }
+    }
+
+    /// <summary>Gives up a call that has exceeded its time. A pause of the whole process counts only as one tick.</summary>
+    public void Tick()
+    {
+        Problems.Tick();
+        lock (_gate)
+        {
+            if (_call is not { } call) return;
+            var now = _context.Now;
+            call.Duration += TimeSpan.FromTicks(Math.Min((now - call.CountedUntil).Ticks, _maxTickTime.Ticks));
+            call.CountedUntil = now;
+            if (call.Duration < TimeLimit) return;
+            _call = null;
+            _hung.Add(call.Processor);
+            Problems.OnHung(call.Processor, TimeLimit);
+            _thread!.Abandon();
+            _thread = _context.StartDisk(Name);
+            _thread.Run(Note.End, static () => { }, () => EndJob(hasHung: true));
+        }
+    }
+
+    public void Dispose() => Note.Dispose();
+
+    private void OnReturned(RunningCall call)
+    {
+        lock (_gate)
+        {
+            if (_call == call)
+            {
+                _call = null;
+                return;
+            }
+
+            _hung.Remove(call.Processor);
+            if (_hung.Count == 0) Problems.OnAllReturned();
+        }
+
+        throw new CallGivenUpException();
+    }
+
+    private void Start(IHandlerJob job)
+    {
+        var isComplete = false;
+        _thread ??= _context.StartDisk(Name);
+        _thread.Run(() => isComplete = TryRun(job), static () => { }, () =>
+        {
+            if (isComplete) EndJob(hasHung: false);
+        });
+    }
+
+    private bool TryRun(IHandlerJob job)
+    {
+        try
+        {
+            job.Run();
+            Note.End();
+            return true;
+        }
+        catch (CallGivenUpException)
+        {
+            return false;
+        }
+    }
+
+    private void EndJob(bool hasHung)
+    {
+        IHandlerJob ended;
+        lock (_gate)
+        {
+            ended = _jobs.Dequeue();
+            if (_jobs.TryPeek(out var next)) Start(next);
+        }
+
+        ended.End(hasHung);
+    }
+
+    private sealed class RunningCall(string processor)
+    {
+        public string Processor => processor;
+
+        public TimeSpan Duration { get; set; }
+
+        public TimeSpan CountedUntil { get; set; }
+    }
+
+    private sealed class CallGivenUpException : Exception;
+}

@@ -1,0 +1,77 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Processors;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>
+/// Puts a snapshot in the place of entries whose effect this member cannot work out itself. That is so if its state is wrong, and for
+/// <i>bare</i> commands: those of processors from before feature level 11, whose outcome is not in the log.
+/// </summary>
+internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger snapshots)
+{
+    /// <summary>The last bare command that no snapshot has replaced yet, or zero.</summary>
+    private long _bareIndex = node.Storage.LastProcessIndex;
+
+    private bool _isWaiting;
+
+    /// <summary>Whether the leader has a state that this node can install.</summary>
+    private bool CanCopy => node.View.Core.Leader is var leader && leader != node.Self
+        && !(node.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
+
+    /// <summary>Whether applying must wait for the leader's snapshot. It would otherwise get past that snapshot.</summary>
+    public bool Holds()
+    {
+        if (_isWaiting && !node.View.NeedsOtherState && !CanCopy) Want(0);
+        return _isWaiting;
+    }
+
+    public void Repair(long appliedIndex)
+    {
+        node.View.NeedsOtherState = true;
+        Want(appliedIndex);
+    }
+
+    /// <summary>A follower does not replay a bare command, because its handler may have changed with the restart.</summary>
+    public bool IsWantedInsteadOf(Entry command)
+    {
+        if (!ProcessFields.Is(command.Payload.Span)) return false;
+        _bareIndex = Math.Max(_bareIndex, command.Index);
+        if (command.Index > node.Storage.RecoveredIndex || !CanCopy) return false;
+        node.StorageLogger.LogInformation("{Node} is copying the leader's state, so that no handler repeats an old command", node.Name);
+        Want(Math.Max(command.Index, node.View.Core.CommitIndex));
+        return true;
+    }
+
+    /// <summary>Once no more bare commands can follow, they leave the log. Members that lack them then get a snapshot.</summary>
+    public void OnApplied(long index)
+    {
+        if (_bareIndex == 0 || node.Store.Level < FeatureLevel.Outcomes || index < node.ReplayEnd) return;
+        var last = Math.Min(_bareIndex, index);
+        _bareIndex = 0;
+        context.Election.Tell(new EntryUnusable(last));
+        if (node.Snapshots is null) context.Election.Tell(new SnapshotTaken(index));
+        else snapshots.Need(last);
+    }
+
+    public void OnInstalled()
+    {
+        if (_isWaiting) node.Revisions.Forget();
+        _isWaiting = false;
+        if (!node.View.NeedsOtherState) return;
+        node.View.NeedsOtherState = false;
+        context.Node.Tell(new StateRepaired());
+    }
+
+    private void Want(long index)
+    {
+        _isWaiting = index > 0;
+        node.Store.Values!.Damaged.Lost.WantedSnapshotIndex = index;
+        context.Upkeep.Tell(NodeTick.Instance);
+    }
+}

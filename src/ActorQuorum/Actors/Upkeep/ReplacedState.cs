@@ -1,0 +1,79 @@
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Upkeep;
+
+/// <summary>
+/// Saves a backup of the state that a repair is about to replace, because the majority can be the side that is wrong. The repair goes on
+/// if that fails. Only the last such backup is kept.
+/// </summary>
+internal sealed class ReplacedState(ActorHost context, Replica node, UpkeepDisk disk)
+{
+    public const string FileName = "replaced.snap";
+
+    /// <summary>The disk must also have room to receive the leader's state, and to install it.</summary>
+    private const int Copies = 3;
+
+    private readonly string _path = Path.Combine(node.Options.DataDirectory, FileName);
+    private readonly IFileSystem _files = disk.Snapshots.Files;
+    private long _copiedBytes;
+    private string? _failure;
+
+    private string TempPath => _path + ".tmp";
+
+    public ExportRequest CreateRequest() => new(Continue, (_, why) => End(why));
+
+    private void Continue(SnapshotExport export)
+    {
+        if (_failure is null && _copiedBytes < export.SizeBytes)
+        {
+            disk.Run(() => TryCopyPiece(export), () => Continue(export));
+            return;
+        }
+
+        export.Dispose();
+        End(_failure);
+    }
+
+    private void TryCopyPiece(SnapshotExport export)
+    {
+        try
+        {
+            CopyPiece(export);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or QuorumException)
+        {
+            _failure = e.Message.TrimEnd('.');
+            disk.Snapshots.Leftovers.Delete(TempPath);
+        }
+    }
+
+    private void CopyPiece(SnapshotExport export)
+    {
+        if (_copiedBytes == 0) _files.Delete(TempPath);
+        if (!disk.HasRoom((Copies * export.SizeBytes) - _copiedBytes)) throw new IOException(disk.DescribeDiskFull(_path));
+        var piece = new byte[Math.Min(UpkeepDisk.PieceBytes, export.SizeBytes - _copiedBytes)];
+        if (export.Read(_copiedBytes, piece) < piece.Length) throw new EndOfStreamException("the snapshot ends too early");
+        using (var file = _files.Open(TempPath, create: true))
+        {
+            file.Append(piece);
+            file.Flush();
+        }
+
+        _copiedBytes += piece.Length;
+        if (_copiedBytes < export.SizeBytes) return;
+        _files.Rename(TempPath, _path);
+        _files.FlushDirectory(node.Options.DataDirectory);
+    }
+
+    private void End(string? failure)
+    {
+        if (failure is null)
+            node.StorageLogger.LogWarning("{Node} has saved its old state as {Path}. Delete it if you do not need it", node.Name, _path);
+        else node.StorageLogger.LogWarning("{Node} cannot save its old state: {Reason}", node.Name, failure);
+        context.Storage.Tell(new StateWanted());
+    }
+}

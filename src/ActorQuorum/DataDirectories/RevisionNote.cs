@@ -1,0 +1,44 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.DataDirectories;
+
+/// <summary>
+/// The revisions that some recent entries have had, so that a replay can be checked (docs/internals/formats.md, "Notes"). A file that is
+/// damaged, or comes from before a reset, a restore or a recovery, counts as empty. One thread at a time may use this class.
+/// </summary>
+internal sealed class RevisionNote(IFileSystem files, string root, ulong incarnation)
+{
+    public const string FileName = "revisions";
+
+    private readonly string _path = Path.Combine(root, FileName);
+    private RevisionMark[] _saved = [];
+
+    public RevisionMark[] Read()
+    {
+        var text = HintFile.Read(files, _path) ?? "";
+        RevisionMark[] marks = [.. text.Split('\n').Select(Parse).OfType<RevisionMark>()];
+        _saved = text == Format(marks) ? marks : [];
+        return _saved;
+    }
+
+    public void Save(RevisionMark[] marks)
+    {
+        if (!marks.SequenceEqual(_saved) && HintFile.TryWrite(files, _path, Format(marks), isDurable: false)) _saved = marks;
+    }
+
+    private static RevisionMark? Parse(string line) =>
+        line.Split(' ') is [var first, var second] && long.TryParse(first, CultureInfo.InvariantCulture, out var index)
+        && long.TryParse(second, CultureInfo.InvariantCulture, out var revision)
+            ? new(index, revision)
+            : null;
+
+    private string Format(RevisionMark[] marks)
+    {
+        var lines = string.Concat(marks.Select(mark => FormattableString.Invariant($"{mark.Index} {mark.Revision}\n")));
+        var text = $"incarnation {incarnation:x16}\n{lines}";
+        return $"{text}checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n";
+    }
+}

@@ -1,0 +1,171 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.DataDirectories;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>
+/// Checks that each index has the same revision here as on the other members, and as before a restart (docs/internals/state-machine.md,
+/// "Members that differ"). The StorageActor records an entry before it publishes its effect. Any thread can use this class.
+/// </summary>
+internal sealed class RevisionCheck
+{
+    /// <summary>Another member's mark is ignored if this node has applied this many entries since.</summary>
+    private const int RecentEntries = 1024;
+
+    private const int MaxNotedMarks = 64;
+
+    private readonly Lock _gate = new();
+    private readonly RevisionNote? _note;
+    private readonly long[] _recent = new long[RecentEntries];
+    private readonly List<RevisionMark> _noted;
+
+    /// <summary>The noted marks that the replay has not reached yet.</summary>
+    private readonly Queue<RevisionMark> _toReplay;
+
+    /// <summary>The marks of other members that this node has not reached yet: at most one for each member.</summary>
+    private readonly List<PeerMark> _ahead = [];
+
+    private readonly Dictionary<MemberId, bool> _agreements = [];
+    private long _firstIndex = 1;
+    private long _lastIndex;
+    private volatile bool _isInDoubt;
+
+    public RevisionCheck(RevisionNote? note, long appliedIndex, long revision)
+    {
+        _note = note;
+        _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex)];
+        _toReplay = new(_noted);
+        Record(appliedIndex, revision);
+    }
+
+    /// <summary>Whether this node's state may be wrong. A leader's mark sets this at once, and a duty then consults the others.</summary>
+    public bool IsInDoubt
+    {
+        get => _isInDoubt;
+        set => _isInDoubt = value;
+    }
+
+    /// <summary>The mark of the last applied entry, or null if it must not be compared.</summary>
+    public RevisionMark? Newest
+    {
+        get
+        {
+            lock (_gate) return _lastIndex < _firstIndex ? null : new(_lastIndex, Find(_lastIndex));
+        }
+    }
+
+    /// <summary>Returns the revision after a recent entry, or zero.</summary>
+    public long Find(long index)
+    {
+        lock (_gate) return index >= _firstIndex && index <= _lastIndex ? _recent[index % RecentEntries] : 0;
+    }
+
+    /// <summary>Records an applied entry, or an installed snapshot.</summary>
+    /// <exception cref="ReplayDiffersException">The entry had another revision before the restart.</exception>
+    public void Record(long index, long revision)
+    {
+        lock (_gate)
+        {
+            while (_toReplay.TryPeek(out var earlier) && earlier.Index <= index)
+            {
+                if (earlier.Index == index && earlier.Revision != revision) throw new ReplayDiffersException(earlier, revision);
+                _toReplay.Dequeue();
+            }
+
+            _firstIndex = index == _lastIndex + 1 ? Math.Max(_firstIndex, index - RecentEntries + 1) : Math.Max(1, index);
+            _lastIndex = index;
+            _recent[index % RecentEntries] = revision;
+            for (var at = _ahead.Count - 1; at >= 0; at--)
+            {
+                if (_ahead[at].Index > index) continue;
+                Judge(_ahead[at]);
+                _ahead.RemoveAt(at);
+            }
+        }
+    }
+
+    /// <summary>Forgets all revisions so far, because a repair or an operator's decision has changed them.</summary>
+    public void Forget()
+    {
+        lock (_gate)
+        {
+            _firstIndex = _lastIndex + 1;
+            _noted.Clear();
+            _toReplay.Clear();
+            _agreements.Clear();
+        }
+    }
+
+    /// <summary>Compares another member's revision with this node's, as soon as this node has applied the index.</summary>
+    public void Compare(MemberId member, long index, long revision, bool isLeader)
+    {
+        if (revision == 0) return;
+        var mark = new PeerMark(member, index, revision, isLeader);
+        lock (_gate)
+        {
+            if (index <= _lastIndex) Judge(mark);
+            else Await(mark);
+        }
+    }
+
+    /// <summary>Returns whether a member's last mark was the same as this node's, or null if that is not known.</summary>
+    public bool? AgreesWith(MemberId member)
+    {
+        lock (_gate) return _agreements.TryGetValue(member, out var agrees) ? agrees : null;
+    }
+
+    public bool HasDisagreement()
+    {
+        lock (_gate) return _agreements.ContainsValue(false);
+    }
+
+    /// <summary>Forgets the comparisons with all members but the given ones.</summary>
+    public void KeepOnly(ICollection<MemberId> members)
+    {
+        lock (_gate)
+        {
+            foreach (var member in _agreements.Keys.Except(members).ToList()) _agreements.Remove(member);
+        }
+    }
+
+    /// <summary>Notes the newest mark for the next replay. One thread at a time may call this.</summary>
+    public void Save()
+    {
+        RevisionMark[] marks;
+        lock (_gate)
+        {
+            // A replay need not repeat revisions that were wrong.
+            if (_isInDoubt) _noted.Clear();
+            else if (_toReplay.Count == 0 && Newest is { } newest && newest.Revision != _noted.LastOrDefault()?.Revision)
+                _noted.Add(newest);
+            if (_noted.Count > MaxNotedMarks) _noted.RemoveAt(0);
+            marks = [.. _noted];
+        }
+
+        _note?.Save(marks);
+    }
+
+    /// <summary>Keeps the earlier mark, because a node that lags would never reach the newest one.</summary>
+    private void Await(PeerMark mark)
+    {
+        foreach (var waiting in _ahead)
+            if (waiting.Member == mark.Member)
+                return;
+        _ahead.Add(mark);
+    }
+
+    private void Judge(PeerMark mark)
+    {
+        var own = Find(mark.Index);
+        if (own == 0) return;
+        _agreements[mark.Member] = own == mark.Revision;
+        if (own != mark.Revision && mark.IsFromLeader) _isInDoubt = true;
+    }
+
+    private readonly record struct PeerMark(MemberId Member, long Index, long Revision, bool IsFromLeader);
+}
+
+/// <summary>Stops a node whose replay would change what clients have already seen.</summary>
+internal sealed class ReplayDiffersException(RevisionMark earlier, long revision) : Exception(
+    $"replaying the log gives revision {revision} at entry {earlier.Index}, which had revision {earlier.Revision} before the restart; "
+    + "start the previous build, or see docs/operate/recovery.md, \"Members that differ\"");

@@ -1,0 +1,99 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.StateMachine;
+
+/// <summary>
+/// Applies what the leader's handlers wrote and answered (docs/internals/state-machine.md, "Processors"). It calls no handler. Each command
+/// has its own revision and result. As in <see cref="PutRun"/>, all reading happens first, so that nothing interrupts the writes.
+/// </summary>
+internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, RetryCheck retries)
+{
+    private (long Index, OutcomeBatch? Batch)? _read;
+
+    public OutcomeParts Parts { get; } = new();
+
+    /// <summary>The results of the last batch. A command without one has had no effect, and must be evaluated again.</summary>
+    public CommandResult?[] Results { get; private set; } = [];
+
+    /// <summary>Returns the batch that the next entry completes, or null. It can be called before the entry is applied.</summary>
+    public OutcomeBatch? Read(long index, ReadOnlyMemory<byte> request)
+    {
+        if (_read?.Index != index) _read = (index, Parts.Add(index, request));
+        return _read.Value.Batch;
+    }
+
+    public CommandResult? Apply(long index, ReadOnlyMemory<byte> request)
+    {
+        var batch = Read(index, request);
+        _read = null;
+        Results = [];
+        if (batch is null) return state.Answer();
+        Queue<KeyVersion?> replaced;
+        try
+        {
+            using var reads = DiskReads.Forbid(true);
+            replaced = FindReplaced(state.Index, batch);
+        }
+        catch (ValueUnavailableException)
+        {
+            return current.RunOnFork((_, fork) => FindReplaced(fork, batch), found => ApplyAll(index, batch, found));
+        }
+
+        return ApplyAll(index, batch, replaced);
+    }
+
+    /// <summary>Returns the live version in the older runs for each write.</summary>
+    private static Queue<KeyVersion?> FindReplaced(KeyIndex keys, OutcomeBatch batch) =>
+        new(batch.Outcomes.SelectMany(outcome => outcome.Writes).Select(write => keys.FindBelowTree(write.Key.Span)));
+
+    private CommandResult ApplyAll(long index, OutcomeBatch batch, Queue<KeyVersion?> replaced)
+    {
+        Results = new CommandResult?[batch.Outcomes.Count];
+        for (var position = 0; position < Results.Length; position++)
+        {
+            var outcome = batch.Outcomes[position];
+            var ownAnswer = Check(index, outcome.Command.Memory);
+            var result = ownAnswer ?? Adopt(outcome, replaced);
+            if (result is null) retries.Abandon();
+            else retries.End(result);
+            Results[position] = result;
+
+            // The later handlers have seen writes that did not happen.
+            if (outcome.Writes.Count > 0 && (ownAnswer is not null || result is not { IsSuccess: true })) break;
+        }
+
+        return state.Answer();
+    }
+
+    /// <summary>Returns the first result of a repeated command, or a refusal. Returns null if the command may take effect.</summary>
+    private CommandResult? Check(long index, ReadOnlyMemory<byte> command)
+    {
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller)) return state.Refuse(Refusal.MalformedMessage);
+        var envelope = WriteEnvelope.Open(command, out _);
+        var known = envelope.IsEmpty ? null : retries.Begin(index, WriteAttempt.Create(envelope, caller, kind, request), caller);
+        return known ?? (AccessRules.CheckRoot(state.Auth, caller) ?? state.Alarms.Restrict(kind, request))?.At(state.Revision);
+    }
+
+    private CommandResult? Adopt(CommandOutcome outcome, Queue<KeyVersion?> replaced)
+    {
+        if (outcome.Source == OutcomeSource.Store) return null;
+        if (outcome.Code != 0) return state.Refuse(new(outcome.Code, outcome.Error));
+        var keys = state.Index;
+        foreach (var write in outcome.Writes)
+        {
+            var below = replaced.Dequeue();
+            if (!write.IsDelete) keys.PutOver(below, write.Key.Span, write.Value.Memory, state.Revision + 1);
+            else keys.DeleteOver(below, write.Key.Span, state.Revision + 1);
+        }
+
+        if (keys.History.Pending.Count > 0) state.AdvanceRevision();
+        return state.Answer(outcome.Result.Memory);
+    }
+}

@@ -1,0 +1,66 @@
+using ActorQuorum.StateMachine.Index;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Processors;
+
+/// <summary>A private copy of the keys on which handlers run in order. Nothing that they do reaches the store.</summary>
+internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, ProcessorSet processors)
+{
+    private readonly KeyIndex _keys = KeyIndex.CreateDraft(root);
+    private long _revision = revision;
+
+    /// <summary>Calls a handler, and keeps its writes for the next one. Returns the outcome without its command.</summary>
+    /// <exception cref="Durability.Values.ValueUnavailableException">The handler needs data that cannot be read.</exception>
+    public CommandOutcome Evaluate(in ProcessFields fields, long logIndex)
+    {
+        var run = new ProcessorRun(_keys, _revision, processors) { IsDraft = true };
+        if (run.Execute(fields, logIndex) is { } refusal) return new() { Code = refusal.Code, Error = refusal.Error };
+        var outcome = new CommandOutcome { Result = UnsafeByteOperations.UnsafeWrap(run.Result) };
+        _keys.History.SortPending();
+        foreach (var version in _keys.History.Pending)
+        {
+            outcome.Writes.Add(new OutcomeWrite
+            {
+                Key = UnsafeByteOperations.UnsafeWrap(version.Key),
+                Value = version.IsLive ? UnsafeByteOperations.UnsafeWrap(version.Value) : ByteString.Empty,
+                IsDelete = !version.IsLive,
+            });
+        }
+
+        EndRevision();
+        return outcome;
+    }
+
+    /// <summary>Calls a handler, and returns whether it agrees with the log. The next handler sees the writes in the log.</summary>
+    /// <inheritdoc cref="Evaluate"/>
+    public bool Compare(in ProcessFields fields, long logIndex, CommandOutcome logged)
+    {
+        var keysBefore = _keys.Freeze();
+        var revisionBefore = _revision;
+        var own = Evaluate(fields, logIndex);
+        if (own.Error == logged.Error && own.Result == logged.Result && own.Writes.Equals(logged.Writes)) return true;
+        _keys.Revert(keysBefore);
+        _revision = revisionBefore;
+        Adopt(logged);
+        return false;
+    }
+
+    /// <summary>Makes the writes of an outcome without calling its handler.</summary>
+    public void Adopt(CommandOutcome logged)
+    {
+        foreach (var write in logged.Writes)
+        {
+            if (!write.IsDelete) _keys.Put(write.Key.Span, write.Value.Memory, _revision + 1);
+            else if (_keys.TryFind(write.Key.Span, out var found)) _keys.Delete(found.Newest, _revision + 1);
+        }
+
+        EndRevision();
+    }
+
+    /// <summary>Nobody watches a draft, so it keeps no history.</summary>
+    private void EndRevision()
+    {
+        if (_keys.History.Pending.Count > 0) _revision++;
+        _keys.History.Undo();
+    }
+}

@@ -1,0 +1,106 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+using static ActorQuorum.TestKit.Tests.Simulation.HandlerCluster;
+
+namespace ActorQuorum.TestKit.Tests.Simulation;
+
+/// <summary>Handlers that hang or end their process. A handler hangs here by running the rest of the test itself.</summary>
+[Trait("Row", "CO-2")]
+public sealed class FailingHandlerTests
+{
+    private HandlerCluster _rig = new();
+
+    private SimulatedCluster Cluster => _rig.Cluster;
+
+    [Fact]
+    public void A_handler_that_hangs_on_the_leader_fails_only_its_own_command()
+    {
+        var leader = _rig.Leader;
+        var requests = Array.ConvertAll(["1", "100", "2"], payload => Cluster.Enqueue(leader, "add", payload, timeoutSeconds: 7));
+        string[] meanwhile = [];
+        When(leader, "100", () => meanwhile = [.. requests.Select(_rig.Await), _rig.Call(leader, "4"), .. Problems(leader)]);
+
+        _rig.Settle();
+
+        const string Failure = "actorquorum: the processor 'add' did not return within 5 s, and its changes were discarded";
+        meanwhile.ShouldBe(["1", Failure, "3", "7", "processor-hangs"]);
+        Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "7");
+        _rig.Calls.Count(call => call.Payload == "100").ShouldBe(1);
+        Problems(leader).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_handler_that_hangs_on_a_follower_holds_it_up_only_once()
+    {
+        var follower = _rig.Follower;
+        string[] meanwhile = [];
+        When(follower, "1", () => meanwhile = [_rig.Call(follower, "1"), _rig.Call(follower, "1"), .. Problems(follower)]);
+
+        _rig.Call(follower, "1").ShouldBe("1");
+
+        meanwhile.ShouldBe(["2", "3", "processor-hangs"]);
+    }
+
+    [Fact]
+    public void A_command_that_ends_leaders_is_sent_to_only_two()
+    {
+        _rig = new(nodes: 5, configure: node => node with { Election = node.Election with { Priority = node.Name == "n5" ? 0 : 1 } });
+        _rig.Handler = (node, store, payload) =>
+        {
+            if (payload == "100") Cluster.Crash(node, CrashMode.ProcessOnly);
+            return Add(store, payload);
+        };
+
+        _rig.Call(Cluster["n5"], "100").ShouldStartWith("two leaders were lost");
+
+        _rig.Call(Cluster["n5"], "1").ShouldBe("1");
+        Cluster.Nodes.Count(node => node.IsRunning).ShouldBe(3);
+    }
+
+    [Fact]
+    public void A_leader_fails_the_command_that_has_ended_its_last_process()
+    {
+        _rig = new(nodes: 1);
+        var node = _rig.Leader;
+        var command = WriteEnvelope.AddNumber(ProcessFields.Encode("add", "100"u8).Span, new(Session: 7, 0, 0, Since: 1));
+        When(node, "100", () => Cluster.Crash(node, CrashMode.ProcessOnly));
+        string Send() => _rig.Await(Cluster.Send(node, RequestKind.Command, Consistency.Linearizable, command));
+        Send().ShouldBe("n1 is gone");
+
+        Cluster.Restart(node);
+
+        Send().ShouldContain("the process of n1 ended while the processor 'add' ran this command");
+        _rig.Call(node, "1").ShouldBe("1");
+        Problems(node).ShouldBe(["processor-crashed"]);
+    }
+
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(5, 2)]
+    public void A_follower_gets_past_the_calls_that_end_its_process(int commands, int expectedCrashes)
+    {
+        var follower = _rig.Follower;
+        When(follower, "1", () => Cluster.Crash(follower, CrashMode.ProcessOnly));
+        for (var sent = 0; sent < commands; sent++) _rig.Call(_rig.Leader, "1");
+        _rig.Settle();
+
+        for (var restarts = 0; restarts < expectedCrashes; restarts++)
+        {
+            Cluster.Restart(follower);
+            _rig.Settle();
+        }
+
+        follower.Content["sum"].ShouldBe($"{commands}");
+        Problems(follower).ShouldBe(["processor-crashed"]);
+    }
+
+    private void When(SimulatedNode where, string payload, Action action) => _rig.Handler = (node, store, number) =>
+    {
+        var sum = Add(store, number);
+        if (node == where && number == payload) action();
+        return sum;
+    };
+}
