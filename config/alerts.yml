@@ -142,6 +142,22 @@ groups:
           summary: "{{ $labels.instance }} has a damaged index file, and has not repaired it."
           description: Check its disk, and start any member that is down. Run aq doctor to see whether another member can supply the keys.
 
+      - alert: ActorQuorumStateDiffers
+        expr: actorquorum_problem{kind="state-differs"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The state of {{ $labels.instance }} differs from that of other members, so it serves no clients."
+          description: Start any member that is down. If no majority agrees, follow "Members that differ" in the recovery guide.
+
+      - alert: ActorQuorumProcessorFails
+        expr: actorquorum_problem{kind=~"processor-differs|processor-hangs|processor-crashed"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: The data is safe. Find the processor in the member's log, and correct its handler.
+
       - alert: ActorQuorumCannotCatchUp
         expr: actorquorum_problem{kind="cannot-catch-up"} == 1
         for: 5m

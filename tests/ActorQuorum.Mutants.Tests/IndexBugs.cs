@@ -23,7 +23,7 @@ public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(State + "FileList.cs", "&& revision >= Head.Compacted", ""),
             new Edit(State + "KeyValueRestore.cs", "CheckCount(source, files.Runs.NetKeys);", "")),
         Bug("damaged index is not replaced", ["DamageValues"],
-            new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = node.IsIndexDamaged,", "")),
+            new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = node.IsStateUnusable,", "")),
         Bug("merge step loses a version when it cuts within a key", ["Crash"],
             new Edit(State + "Runs/RunWriter.cs", "new(next.Key, next.ModRevision)", "new(next.Key, next.ModRevision - 1)")),
         Bug("values that a merge step has moved are not flushed", ["PowerLoss"],

@@ -197,7 +197,7 @@ internal sealed class HealthReport
         else
             Add(
                 Health.Bad, "The members have different data, and no majority agrees. Reads and writes are refused.",
-                "Find the member with the right data (aq get --endpoints), and reset the others.");
+                "Save a backup from each member, and restore the best one (docs/operate/recovery.md).");
     }
 
     private void Add(Health severity, string problem, string remedy) =>

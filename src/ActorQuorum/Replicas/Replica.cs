@@ -43,6 +43,10 @@ internal sealed class Replica(
     /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
     public bool IsWithdrawn => Revisions.IsInDoubt || View.IsStateWrong;
 
+    /// <summary>Whether this node compares revisions, but its leader's release does not.</summary>
+    public bool HasOlderLeader =>
+        store.Commands.SupportedLevel >= FeatureLevel.Outcomes && GetSupportedLevel(View.Core.Leader) < FeatureLevel.Outcomes;
+
     /// <summary>Whether even a snapshot of the last applied entry would help.</summary>
     public bool IsStateUnusable => IsIndexDamaged || View.NeedsOtherState;
 

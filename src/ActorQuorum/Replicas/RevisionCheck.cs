@@ -158,8 +158,14 @@ internal sealed class RevisionCheck
     {
         var own = Find(mark.Index);
         if (own == 0) return;
+        if (own != mark.Revision && mark.IsFromLeader && !_isInDoubt)
+        {
+            // Earlier agreements must not end this doubt.
+            _agreements.Clear();
+            _isInDoubt = true;
+        }
+
         _agreements[mark.Member] = own == mark.Revision;
-        if (own != mark.Revision && mark.IsFromLeader) _isInDoubt = true;
     }
 
     private readonly record struct PeerMark(MemberId Member, long Index, long Revision, bool IsFromLeader);

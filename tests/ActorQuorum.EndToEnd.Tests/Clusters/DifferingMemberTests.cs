@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Samples;
@@ -36,8 +37,8 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
     {
         var nodes = await StartAsync(Configure("old", difference == "hashes" ? "2s" : "1h"));
         foreach (var key in new[] { "a", "b" }) await nodes[0].Store.PutAsync(key, "value");
-        await CliProcess.SucceedAsync("user", "add", "root:secret", "--endpoints", _running[0].Server.Address);
-        await CliProcess.SucceedAsync("auth", "enable", "--endpoints", _running[0].Server.Address);
+        foreach (var command in new[] { "user add root:secret", "user grant-role root root", "auth enable" })
+            await CliProcess.SucceedAsync([.. command.Split(' '), "--endpoints", _running[0].Server.Address]);
         foreach (var node in nodes) await node.Store.GetAsync("b");
         if (difference == "hashes") await ChangeValuesAsync(nodes);
         else await ChangeRevisionsAsync(nodes);
@@ -66,7 +67,8 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
 
     private static async Task ChangeRevisionsAsync(QuorumNode[] nodes)
     {
-        foreach (var at in new[] { 0, 1, 1 }) nodes[at].Replica.Store.Apply(0, StoredText.Put("a", "forged"));
+        var put = Command.Encode(CommandKind.Put, StoredText.Put("a", "forged").Span[Command.PrefixBytes..], Caller.Process);
+        foreach (var at in new[] { 0, 1, 1 }) nodes[at].Replica.Store.Apply(0, put);
 
         // The members can withdraw before this put is answered.
         await Record.ExceptionAsync(() => nodes[2].Store.PutAsync("next", "entry"));

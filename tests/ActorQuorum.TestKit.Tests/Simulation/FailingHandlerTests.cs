@@ -100,7 +100,12 @@ public sealed class FailingHandlerTests
     private void When(SimulatedNode where, string payload, Action action) => _rig.Handler = (node, store, number) =>
     {
         var sum = Add(store, number);
-        if (node == where && number == payload) action();
+        if (node != where || number != payload) return sum;
+
+        // The thread of a simulated process cannot advance the time.
+        var thread = new Thread(() => Record.Exception(action));
+        thread.Start();
+        thread.Join();
         return sum;
     };
 }

@@ -133,6 +133,24 @@ public sealed class OutcomeTests
     }
 
     [Fact]
+    public void A_handler_that_changes_with_the_upgrade_yields_to_the_older_leader()
+    {
+        _rig = new(release: SimulatedReleases.Older);
+        var upgraded = _rig.Follower;
+        upgraded.InstalledRelease = SimulatedReleases.Newer;
+        upgraded.ChangedKeys.Add("sum");
+        _rig.Handler = (node, store, payload) => node == upgraded ? AddLeniently(node, store, payload) : Add(store, payload);
+        _rig.Restart(upgraded);
+
+        _rig.Call(_rig.Leader, "1,000").ShouldContain("failed");
+        _rig.Settle();
+
+        Cluster.Coverage.Repairs.ShouldBe(1);
+        _rig.Call(upgraded, "5").ShouldBe("5");
+        upgraded.Content["sum"].ShouldBe("5");
+    }
+
+    [Fact]
     public void After_an_upgrade_old_commands_reach_neither_a_restarted_member_nor_an_empty_one()
     {
         _rig = new(release: SimulatedReleases.Older);

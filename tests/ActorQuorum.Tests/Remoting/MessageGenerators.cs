@@ -51,7 +51,7 @@ internal static class MessageGenerators
              from p in Gen.Elements(0, 1, 100)
              select new Heartbeat(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b)
              {
-                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p,
+                 Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p, Applied = b == 0 ? null : new(n, b),
              }),
         Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberTrouble>())
              from c in Gen.Elements<Candidacy?>(null, new(0, false, []), new(100, true, [Header.To, new(ulong.MaxValue)]))
@@ -144,7 +144,7 @@ internal static class MessageGenerators
         from id in Number from error in Gen.Elements(Enum.GetValues<QuorumError>()) from detail in Text
         select new ForwardReply(id, null, error, detail),
         from id in Number from index in Number from detail in Text
-        select new ForwardReply(id, null, null, detail, Math.Max(1, index)));
+        select new ForwardReply(id, null, null, detail, Math.Max(1, index)) { ReadRevision = id });
 
     private static Gen<ImmutableArray<string>> Names =>
         from names in Gen.Elements("a", "transfer.v2", "Z_1", "-", "9", new string('x', ProcessorNames.MaxLength)).ListOf()

@@ -44,7 +44,7 @@ internal sealed class NodeActor : TurnActor
             new AutoCompaction(duty), new StateChecks(duty, withdrawal), new MemberSurveys(duty),
             new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
-            new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty),
+            new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty), new OlderLeaderCheck(duty),
         ];
         _router = new(context, node, pending, _duties, leases, _forElection);
     }
@@ -61,10 +61,10 @@ internal sealed class NodeActor : TurnActor
             case StateApplied applied: OnStateApplied(applied); break;
             case ElectionTurn turn: OnElectionTurn(turn); break;
             case FromPeer(var from, Forward forward): _router.Accept(from, forward); break;
-            case FromPeer(var from, ForwardReply reply): _router.OnReply(from, reply); break;
+            case FromPeer(var from, ForwardReply reply): OnReply(from, reply); break;
             case FromPeer(var from, RequestBatch(var forwards, var replies)):
                 foreach (var forward in forwards) _router.Accept(from, forward);
-                foreach (var reply in replies) _router.OnReply(from, reply);
+                foreach (var reply in replies) OnReply(from, reply);
                 break;
             case FromPeer:
                 TellDuties(message);
@@ -115,6 +115,12 @@ internal sealed class NodeActor : TurnActor
         }
 
         if (inbox.EndTaking()) TellAfterPass(Self, inbox);
+    }
+
+    private void OnReply(MemberId from, ForwardReply reply)
+    {
+        if (reply.RequestId == _dutyContext.Node.FirstNumber) TellDuties(new FromPeer(from, reply));
+        else _router.OnReply(from, reply);
     }
 
     private void SendDutyWork(object work)

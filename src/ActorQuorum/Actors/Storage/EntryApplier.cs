@@ -113,7 +113,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     {
         ApplySlice();
         _brake.OnSliceApplied();
-        _copy.OnApplied(_appliedIndex);
+        _copy.DropBareCommands(_appliedIndex);
         if (_store.Current.BlockingValue is { } damaged) SetBlocking(damaged);
         Publish();
 
@@ -172,6 +172,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             SetBlocking(null);
             Publish();
             _copy.OnInstalled();
+            _copy.DropBareCommands(_appliedIndex);
             RecordRevision();
             ShowLag();
             snapshots.Restart(metadata);
@@ -307,6 +308,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             if (_store.Values?.Blocking is not null) SetBlocking(null);
             answerBytes += result.Payload.Length;
             _giveUps.OnApplied(entry);
+            _copy.OnCommandApplied(entry);
             if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _session) is { } number)
                 _ownWrites.Add(new(number, result));
         }

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Duties.Alarms;
@@ -40,16 +41,21 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
     /// <summary>A follower does not replay a bare command, because its handler may have changed with the restart.</summary>
     public bool IsWantedInsteadOf(Entry command)
     {
-        if (!ProcessFields.Is(command.Payload.Span)) return false;
-        _bareIndex = Math.Max(_bareIndex, command.Index);
-        if (command.Index > node.Storage.RecoveredIndex || !CanCopy) return false;
+        if (command.Index > node.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanCopy) return false;
         node.StorageLogger.LogInformation("{Node} is copying the leader's state, so that no handler repeats an old command", node.Name);
         Want(Math.Max(command.Index, node.View.Core.CommitIndex));
         return true;
     }
 
+    public void OnCommandApplied(Entry command)
+    {
+        var isBare = ProcessFields.Is(command.Payload.Span);
+        if (isBare) _bareIndex = Math.Max(_bareIndex, command.Index);
+        if (isBare || Command.IsTxn(command.Payload)) node.View.LastConditionIndex = command.Index;
+    }
+
     /// <summary>Once no more bare commands can follow, they leave the log. Members that lack them then get a snapshot.</summary>
-    public void OnApplied(long index)
+    public void DropBareCommands(long index)
     {
         if (_bareIndex == 0 || node.Store.Level < FeatureLevel.Outcomes || index < node.ReplayEnd) return;
         var last = Math.Min(_bareIndex, index);

@@ -103,6 +103,9 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         var members = context.Membership;
         var leader = context.Core.Leader;
         if (members.Members.IsEmpty) return;
+
+        // Members of an older release cannot be asked, and their leader's answers are what clients have seen.
+        if (_revisions.IsInDoubt && _node.HasOlderLeader) Repair();
         if (members.IsQuorum(member => _revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
         var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);
         var isConfirmed = members.IsQuorum(member => member == _node.Self || _revisions.AgreesWith(member) == true);
