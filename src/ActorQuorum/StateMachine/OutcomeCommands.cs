@@ -49,9 +49,10 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         return ApplyAll(index, batch, replaced);
     }
 
-    /// <summary>Returns the live version in the older runs for each write.</summary>
-    private static Queue<KeyVersion?> FindReplaced(KeyIndex keys, OutcomeBatch batch) =>
-        new(batch.Outcomes.SelectMany(outcome => outcome.Writes).Select(write => keys.FindBelowTree(write.Key.Span)));
+    /// <summary>Returns the live version in the older runs for each write. Without such runs, the queue is empty.</summary>
+    private static Queue<KeyVersion?> FindReplaced(KeyIndex keys, OutcomeBatch batch) => keys.Older.IsEmpty
+        ? []
+        : new(batch.Outcomes.SelectMany(outcome => outcome.Writes).Select(write => keys.FindBelowTree(write.Key.Span)));
 
     private CommandResult ApplyAll(long index, OutcomeBatch batch, Queue<KeyVersion?> replaced)
     {
@@ -88,7 +89,7 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         var keys = state.Index;
         foreach (var write in outcome.Writes)
         {
-            var below = replaced.Dequeue();
+            replaced.TryDequeue(out var below);
             if (!write.IsDelete) keys.PutOver(below, write.Key.Span, write.Value.Memory, state.Revision + 1);
             else keys.DeleteOver(below, write.Key.Span, state.Revision + 1);
         }

@@ -73,6 +73,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
             case Propose propose when Gate is { } gate: gate.Add(propose); break;
             case Propose propose: Append(propose); break;
             case Evaluation evaluation: Gate!.OnEvaluated(evaluation); break;
+            case ReturningCallers callers: callers.OnTimer(); break;
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
             case Inspection inspection: inspection.AddElection(core, _context.Now); break;

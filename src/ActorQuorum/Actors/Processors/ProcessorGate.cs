@@ -28,6 +28,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
 
     private readonly List<Propose> _held = [];
     private readonly List<Refused> _refused = [];
+    private readonly ReturningCallers _callers = new(context);
     private long _sizeBytes;
     private long _term;
 
@@ -84,6 +85,8 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
     /// <summary>Starts the next evaluation if it can. Call this before the core ends its turn.</summary>
     public void Continue()
     {
+        var isApplied = node.View.State.AppliedIndex >= _readIndex;
+        var isReady = isApplied && (!_callers.AreAwaited(_commands.Count) || _held.Count > 0);
         if (_commands.Count == 0) return;
 
         // An outcome can be much larger than the command for which the leader has found room.
@@ -95,7 +98,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         {
             while (_commands.TryPeek(out var oldest) && context.Now - oldest.AddedAt > node.Options.Limits.RequestTimeout)
                 _refused.Add(new(Take().RequestId, IsOverloaded: true));
-            if (_commands.Count > 0 && node.View.State.AppliedIndex >= _readIndex) Evaluate();
+            if (_commands.Count > 0 && isReady) Evaluate();
         }
 
         if (_commands.Count == 0) AppendHeld();
@@ -141,6 +144,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         var requestIds = new long[evaluation.Count];
         for (var position = 0; position < requestIds.Length; position++) requestIds[position] = Take().RequestId;
         context.Storage.Tell(new OutcomesAppended(core.Log.LastIndex, core.Term, requestIds));
+        _callers.OnAppended(requestIds.Length);
     }
 
     private void Hold(Propose proposal)

@@ -103,6 +103,9 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     {
         if (leader.IsNone) return false;
         if (leader != node.Self) return context.LogWrite.TryAwait(context.Now);
+
+        // The ProcessorGate gathers these commands itself.
+        if (_commands[^1].Processor is not null) return false;
         if (context.IsQuorumFar || !_proposed.TryAwait(context.Now)) return false;
         if (_hasOverlapped || _commands.Count < OverlapCommands) return true;
         _hasOverlapped = true;
