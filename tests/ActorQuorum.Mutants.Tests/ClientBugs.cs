@@ -24,7 +24,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("holder learns of its loss too late", "HoldersKeepTheirCount", 10,
             new(Locks + "RenewedLease.cs", "_lost.CancelAfter(GetTimeUntil(LostAfter));", "_lost.CancelAfter(GetTimeUntil(2));")),
         Bug("waiter of a semaphore admits itself one place early", "HoldersKeepTheirCount", 2,
-            new(Locks + "SharedQueue.cs", ".Keys?.Count < sharing.MaxHolders", ".Keys?.Count <= sharing.MaxHolders")),
+            new(Locks + "SharedQueue.cs", "&& sharing.CountFreePlaces(inWay) > 0", "&& sharing.CountFreePlaces(inWay) >= 0")),
         Bug("connection without a leader is kept", "ClientsFindTheQuorum", 26,
             new(Client + "Calls/EndpointHealth.cs", "endpoint.Link.Replace(generation);", "")),
         Bug("stuck call gets no copy", "ClientsFindTheQuorum", 3,

@@ -19,14 +19,11 @@ internal sealed record Candidate(ByteString Name, ByteString Key, long CreateRev
 
     /// <summary>
     /// Builds the key NAME/LEASE, with the lease id in hexadecimal. This matches etcd's Go client, so both can compete for the same
-    /// lock. A nonzero <paramref name="number"/> is appended, so that several candidates can share a lease. That of a reader begins
-    /// with a zero.
+    /// lock. Candidates that share a lease append a <see cref="CandidateKey.CreateEnding">different ending</see>.
     /// </summary>
-    public static ByteString CreateKey(ByteString name, long lease, long number = 0, bool isReader = false)
+    public static ByteString CreateKey(ByteString name, long lease, string ending = "")
     {
-        var suffix = number == 0
-            ? string.Create(CultureInfo.InvariantCulture, $"{lease:x}")
-            : string.Create(CultureInfo.InvariantCulture, $"{lease:x}-{(isReader ? "0" : "")}{number:x}");
+        var suffix = string.Create(CultureInfo.InvariantCulture, $"{lease:x}{ending}");
         return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(suffix)]);
     }
 

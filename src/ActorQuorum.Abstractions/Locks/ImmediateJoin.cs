@@ -48,9 +48,8 @@ internal sealed class ImmediateJoin(QuorumStore store, CandidateQueue queue)
             if (CandidateKey.Matches(name, oldest.Kvs[0])) return (0, readAt);
         }
 
-        var places = sharing.MaxHolders;
-        var revision = await _search.VisitAsync(name, long.MaxValue, other => places -= sharing.IsBlockedBy(other.Key) ? 1 : 0, token)
-            .AnyContext();
-        return (places, revision);
+        List<ByteString> others = [];
+        var revision = await _search.VisitAsync(name, long.MaxValue, other => others.Add(other.Key), token).AnyContext();
+        return (sharing.CountFreePlaces(others.FindAll(sharing.IsBlockedBy)), revision);
     }
 }

@@ -95,7 +95,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 
     /// <summary>Acquires one place of a semaphore, waiting until one is free.</summary>
     /// <param name="name">The name of the semaphore.</param>
-    /// <param name="maxCount">The number of places. All users of the name must pass the same number.</param>
+    /// <param name="maxCount">The number of places. If an earlier holder or waiter has passed a lower one, that applies.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The place. Dispose it to release it.</returns>
     /// <exception cref="ArgumentException">The name is empty or too long, or the number is not positive.</exception>
@@ -105,7 +105,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 
     /// <summary>Tries to acquire one place of a semaphore within the specified time.</summary>
     /// <param name="name">The name of the semaphore.</param>
-    /// <param name="maxCount">The number of places. All users of the name must pass the same number.</param>
+    /// <param name="maxCount">The number of places. If an earlier holder or waiter has passed a lower one, that applies.</param>
     /// <param name="wait">How long to wait for a free place.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The place, or null if none became free in time. Dispose it to release it.</returns>
@@ -196,7 +196,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         {
             cancellationToken.ThrowIfCancellationRequested();
             var session = await GetSessionAsync().WaitAsync(cancellationToken).AnyContext();
-            var key = Candidate.CreateKey(bytes, session.Lease.Id, Interlocked.Increment(ref _lastNumber), sharing.IsReader);
+            var ending = CandidateKey.CreateEnding(Interlocked.Increment(ref _lastNumber), sharing);
+            var key = Candidate.CreateKey(bytes, session.Lease.Id, ending);
             if (!session.TryAdd(key)) continue;
             var joined = await JoinAsync(session, bytes, key, sharing, wait, cancellationToken).AnyContext();
             if (joined is null)

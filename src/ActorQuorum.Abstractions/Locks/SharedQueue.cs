@@ -5,7 +5,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>How a candidate shares a name with those that joined before it. Later ones never matter, so waiting is fair.</summary>
-/// <param name="MaxHolders">The candidate holds the lock once fewer than this many earlier ones are in its way.</param>
+/// <param name="MaxHolders">The most holders that the candidate allows, including itself.</param>
 /// <param name="IsReader">Whether earlier readers are not in its way.</param>
 internal sealed record LockSharing(int MaxHolders, bool IsReader)
 {
@@ -15,6 +15,11 @@ internal sealed record LockSharing(int MaxHolders, bool IsReader)
 
     /// <summary>Whether an earlier candidate is in the way.</summary>
     public bool IsBlockedBy(ByteString key) => !IsReader || !CandidateKey.IsOfReader(key.Span);
+
+    /// <summary>The lowest limit of all applies, so no holder ever has more company than it has allowed.</summary>
+    public int CountFreePlaces(IReadOnlyCollection<ByteString> inWay) => inWay.Count >= MaxHolders
+        ? MaxHolders - inWay.Count
+        : inWay.Select(key => CandidateKey.GetMaxHolders(key.Span)).Append(MaxHolders).Min() - inWay.Count;
 }
 
 /// <summary>The queue of a semaphore or of readers. A waiter lists the candidates in its way, and then watches them leave.</summary>
@@ -23,8 +28,11 @@ internal sealed class SharedQueue(QuorumStore store)
     private readonly CandidateSearch _search = new(store);
 
     /// <summary>Whether a candidate holds the lock without waiting.</summary>
-    public async Task<bool> IsAdmittedAsync(Candidate candidate, LockSharing sharing, CancellationToken cancellationToken) =>
-        (await ListInWayAsync(candidate, sharing, cancellationToken).AnyContext()).Keys?.Count < sharing.MaxHolders;
+    public async Task<bool> IsAdmittedAsync(Candidate candidate, LockSharing sharing, CancellationToken cancellationToken)
+    {
+        var (inWay, _) = await ListInWayAsync(candidate, sharing, cancellationToken).AnyContext();
+        return inWay is not null && sharing.CountFreePlaces(inWay) > 0;
+    }
 
     /// <summary>Waits until a candidate holds the lock. Returns false if its key was deleted.</summary>
     public async Task<bool> WaitAsync(Candidate candidate, LockSharing sharing, CancellationToken cancellationToken)
@@ -33,7 +41,7 @@ internal sealed class SharedQueue(QuorumStore store)
         {
             var (inWay, revision) = await ListInWayAsync(candidate, sharing, cancellationToken).AnyContext();
             if (inWay is null) return false;
-            if (inWay.Count < sharing.MaxHolders) return true;
+            if (sharing.CountFreePlaces(inWay) > 0) return true;
             try
             {
                 var keys = CandidateSearch.GetKeys(candidate.Name);
@@ -45,7 +53,7 @@ internal sealed class SharedQueue(QuorumStore store)
                         inWay.Remove(change.Key.ToByteString());
                     }
 
-                    if (inWay.Count < sharing.MaxHolders) return true;
+                    if (sharing.CountFreePlaces(inWay) > 0) return true;
                 }
             }
             catch (CompactedException)
