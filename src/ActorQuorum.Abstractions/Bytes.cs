@@ -5,7 +5,7 @@ namespace ActorQuorum;
 /// <summary>The bytes of a key, a value or a payload. Strings are converted to and from UTF-8.</summary>
 public readonly struct Bytes : IEquatable<Bytes>
 {
-    /// <summary>Wraps memory without copying it. Do not change the memory afterwards.</summary>
+    /// <summary>Wraps memory without copying it. A method that keeps the bytes copies them before it returns.</summary>
     /// <param name="memory">The bytes.</param>
     public Bytes(ReadOnlyMemory<byte> memory) => Memory = memory;
 

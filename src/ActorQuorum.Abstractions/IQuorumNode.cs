@@ -11,7 +11,7 @@ public interface IQuorumNode
 
     /// <summary>Replicates a command and returns its result once it has been committed and applied.</summary>
     /// <remarks>A follower forwards the command to the leader.</remarks>
-    /// <param name="command">The command in the state machine's encoding. Do not change the memory afterwards.</param>
+    /// <param name="command">The command in the state machine's encoding. It is copied before the method returns.</param>
     /// <param name="cancellationToken">Cancels only the wait. The command may still take effect.</param>
     /// <returns>The state machine's result.</returns>
     /// <exception cref="QuorumException">

@@ -8,12 +8,20 @@ public sealed record StoreRange
     private static readonly byte[] s_zero = [0];
     private static readonly StoreRange s_empty = new(new byte[] { 1 }, new byte[] { 1 });
 
-    private StoreRange(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end) => Interval = new(start, end);
+    private readonly Bytes _start;
+    private readonly Bytes _end;
+
+    /// <summary>Copies the bounds, because watches and paged reads use them long after their call.</summary>
+    private StoreRange(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> end)
+    {
+        _start = start.ToArray();
+        _end = end.ToArray();
+    }
 
     /// <summary>All keys.</summary>
     public static StoreRange All { get; } = new(s_zero, s_zero);
 
-    internal KeyInterval Interval { get; }
+    internal KeyInterval Interval => new(_start.Memory, _end.Memory);
 
     /// <summary>Returns a range with a single key.</summary>
     /// <param name="key">The key. It must not be empty.</param>

@@ -1,10 +1,11 @@
 using ActorQuorum.Etcd;
+using Google.Protobuf;
 
 namespace ActorQuorum.Stores;
 
 /// <summary>
 /// A set of writes that are applied atomically, in one revision, if all conditions are true. A transaction can have up to 128 conditions
-/// and 128 writes, and can write each key only once.
+/// and 128 writes, and can write each key only once. Keys and values are copied when they are added.
 /// </summary>
 public sealed class StoreTransaction
 {
@@ -26,7 +27,7 @@ public sealed class StoreTransaction
     /// <param name="value">The value.</param>
     /// <returns>This transaction.</returns>
     public StoreTransaction WhenValue(Bytes key, Bytes value) =>
-        When(key, new() { Target = Compare.Types.CompareTarget.Value, Value = value.ToByteString() });
+        When(key, new() { Target = Compare.Types.CompareTarget.Value, Value = Copy(value) });
 
     /// <summary>Requires that a key has not changed since it was read.</summary>
     /// <param name="key">The key.</param>
@@ -42,7 +43,7 @@ public sealed class StoreTransaction
     /// <returns>This transaction.</returns>
     public StoreTransaction Put(Bytes key, Bytes value, long lease = 0)
     {
-        Request.Success.Add(new RequestOp { RequestPut = new() { Key = key.ToByteString(), Value = value.ToByteString(), Lease = lease } });
+        Request.Success.Add(new RequestOp { RequestPut = new() { Key = Copy(key), Value = Copy(value), Lease = lease } });
         return this;
     }
 
@@ -51,13 +52,15 @@ public sealed class StoreTransaction
     /// <returns>This transaction.</returns>
     public StoreTransaction Delete(Bytes key)
     {
-        Request.Success.Add(new RequestOp { RequestDeleteRange = new() { Key = key.ToByteString() } });
+        Request.Success.Add(new RequestOp { RequestDeleteRange = new() { Key = Copy(key) } });
         return this;
     }
 
+    private static ByteString Copy(Bytes bytes) => ByteString.CopyFrom(bytes.Span);
+
     private StoreTransaction When(Bytes key, Compare condition)
     {
-        condition.Key = key.ToByteString();
+        condition.Key = Copy(key);
         Request.Compare.Add(condition);
         return this;
     }

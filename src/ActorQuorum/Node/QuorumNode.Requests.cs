@@ -22,12 +22,12 @@ public sealed partial class QuorumNode : ILeaseKeeper
 
     /// <inheritdoc/>
     public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken = default) =>
-        await ProposeAsync(command, null, cancellationToken).ConfigureAwait(false);
+        await ProposeAsync(Copy(command, WriteEnvelope.NumberBytes), null, cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public async Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-        await QueryAsync(query, consistency, batches: null, requester: null, cancellationToken).ConfigureAwait(false);
+        await QueryAsync(Copy(query, headerBytes: 0), consistency, batches: null, requester: null, cancellationToken).ConfigureAwait(false);
 
     void ILeaseKeeper.KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) =>
         _instance.KeepAliveWithoutPool(id, timeout, done);
@@ -38,6 +38,13 @@ public sealed partial class QuorumNode : ILeaseKeeper
     ValueTask<CommandResult> IServedNode.QueryInBatchAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
         QueryAsync(query, consistency, _batches, requester, cancellationToken);
+
+    /// <summary>A program may reuse its array at once. The <see cref="Headroom"/> saves the copy that numbering would make.</summary>
+    private ReadOnlyMemory<byte> Copy(ReadOnlyMemory<byte> payload, int headerBytes)
+    {
+        ThrowIfTooLarge(payload);
+        return Headroom.Copy(payload.Span, headerBytes).AsMemory(headerBytes);
+    }
 
     private ValueTask<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
     {

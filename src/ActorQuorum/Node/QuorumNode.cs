@@ -183,13 +183,18 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     private Admission.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         ProcessorRun.ThrowIfInHandler();
+        ThrowIfTooLarge(payload);
+        cancellationToken.ThrowIfCancellationRequested();
+        MemoryBudget.RecordMessage(payload.Length);
+        return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
+    }
+
+    private void ThrowIfTooLarge(ReadOnlyMemory<byte> payload)
+    {
         WriteEnvelope.Open(payload, out var request);
         if (request.Length > _options.Limits.RequestSizeBytes)
             throw Refused(
                 QuorumError.TooLarge, $"a request of {request.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
-        cancellationToken.ThrowIfCancellationRequested();
-        MemoryBudget.RecordMessage(payload.Length);
-        return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
     }
 
     private QuorumException Refused(QuorumError error, string message)

@@ -66,7 +66,7 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
     public void Send(RaftActors actors, TimeSpan timeout)
     {
         var isFromServer = _call.Batches is not null;
-        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this) { OwnsHeadroom = isFromServer });
+        _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this) { OwnsHeadroom = true });
         actors.Submit(_sent.Request, isFromServer);
         _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
     }
