@@ -12,12 +12,6 @@ internal sealed class Erasures(ClusterSet clusters, EventLedger ledger)
 {
     private static readonly TimeSpan s_maxWritePause = TimeSpan.FromSeconds(1);
 
-    /// <summary>A slower write may have been sent twice.</summary>
-    private static readonly TimeSpan s_quickWrite = TimeSpan.FromSeconds(0.5);
-
-    /// <summary>The first copy can enter the log until its node gives up, so the manual asks for this pause before an erasure.</summary>
-    private static readonly TimeSpan s_copyLifetime = TimeSpan.FromSeconds(10);
-
     private int _number;
 
     public int Completed { get; private set; }
@@ -36,21 +30,17 @@ internal sealed class Erasures(ClusterSet clusters, EventLedger ledger)
         var secret = $"secret-{_number}!";
         var writer = new SlicedWriter(router, Sharing.On);
         var highest = 0L;
-        var mayHaveCopy = false;
         for (var round = 0; round < 3; round++)
         {
             // The id shares its index keys with a neighbour, and its values are sometimes large enough for a value file.
             var payload = Encoding.ASCII.GetBytes(secret.PadRight((int)clusters.Random.Below(200)));
             var write = ledger.CreateWrite(id, highest, out var events, payload);
-            var sentAt = clusters.All[0].Now;
             await writer.WriteInOrderAsync([write, ledger.CreateWrite($"near {_number} {round}", 0, out _)]);
             await write.Task;
-            mayHaveCopy |= clusters.All[0].Now - sentAt > s_quickWrite;
             highest = events[^1].SequenceNr;
             await program.Process.DelayAsync(s_maxWritePause);
         }
 
-        if (mayHaveCopy) await Task.Delay(s_copyLifetime, program.Process.Time);
         await new IdEraser(router, id).EraseAsync(waitsForFiles: true, default);
         foreach (var (cluster, name) in clusters.All.Zip(clusters.Names))
         {

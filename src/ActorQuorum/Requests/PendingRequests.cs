@@ -133,7 +133,7 @@ internal sealed class PendingRequests(Replica node)
             return true;
         }
 
-        if (request.IsForwarded || request.Numbered.Equals(request.Payload)) return false;
+        if (request.IsForwarded || request.Outgoing.Equals(request.Payload)) return false;
         (request.Numbered, request.Result) = (default, null);
         Defer(request);
         return true;

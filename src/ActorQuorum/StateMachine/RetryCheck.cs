@@ -15,12 +15,14 @@ internal sealed class RetryCheck(StoreState state, CurrentCommand current)
     /// <summary>The current command and its log index, if its result must be remembered.</summary>
     private (WriteAttempt Attempt, long Index)? _first;
 
-    /// <summary>Returns the result of a command if an earlier attempt of it was applied. Any thread can call this.</summary>
+    /// <summary>Returns the result of a command that was applied before, or whose number has expired. Any thread can call this.</summary>
     public CommandResult? FindEarlierResult(ReadOnlyMemory<byte> command)
     {
         var envelope = WriteEnvelope.Open(command, out _);
         if (envelope.IsEmpty || !Command.TryDecode(command, out var kind, out var request, out var caller)) return null;
-        return state.Writes.Find(WriteAttempt.Create(envelope, caller, kind, request), AccessRules.CheckUser(state.Auth, caller) is null);
+        var attempt = WriteAttempt.Create(envelope, caller, kind, request);
+        return state.Writes.Find(attempt, AccessRules.CheckUser(state.Auth, caller) is null)
+            ?? (state.Writes.IsExpired(attempt) ? state.Refuse(Refusal.SessionExpired) : null);
     }
 
     /// <summary>Returns null if the write must be applied.</summary>

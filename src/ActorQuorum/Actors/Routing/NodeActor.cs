@@ -40,8 +40,8 @@ internal sealed class NodeActor : TurnActor
         // The leases come after the other duties that can hold a request back, because admitting a request changes them.
         _duties =
         [
-            new MemberLinks(duty), withdrawal, new LevelRollout(duty), admission, space, new ProcessorRollout(duty), leases,
-            new AutoCompaction(duty), new StateChecks(duty, withdrawal), new MemberSurveys(duty),
+            new MemberLinks(duty), withdrawal, new LevelRollout(duty), new LateCopies(duty), admission, space, new ProcessorRollout(duty),
+            leases, new AutoCompaction(duty), new StateChecks(duty, withdrawal), new MemberSurveys(duty),
             new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
             new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty), new OlderLeaderCheck(duty),

@@ -62,6 +62,12 @@ internal sealed class PastWrites
         }
     }
 
+    /// <summary>Whether an attempt has no result, and is too old for any later entry. Any thread can call this.</summary>
+    public bool IsExpired(in WriteAttempt attempt)
+    {
+        lock (_gate) return Find(attempt, isAuthenticated: true) is null && Check(attempt, index: long.MaxValue) is not null;
+    }
+
     /// <summary>Returns why an attempt without an earlier result cannot be applied at an index, or null if it can.</summary>
     public Refusal? Check(in WriteAttempt attempt, long index) =>
         attempt.Number is { } number && !Sessions.IsNew(number, attempt.Owner, index) ? Refusal.SessionExpired : null;
