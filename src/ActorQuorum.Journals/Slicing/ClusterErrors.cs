@@ -23,6 +23,10 @@ internal static class ClusterErrors
         part, $"was restored, recovered or copied, and can lack events. "
         + $"If it replaces the former cluster, stop that one, and run {Accept(part)}. For a copy, use `aq journal restore --copy`");
 
+    public static QuorumException Replaced(JournalPart part) => Refuse(
+        part, "was replaced while it was down, and these endpoints lead to the former cluster. Use the endpoints of its replacement. "
+        + $"To go back, stop the replacement, and run {Accept(part)} with the former endpoints");
+
     public static QuorumException ForeignData(JournalPart part) => Refuse(
         part, $"has data with the key prefix '{part.Keys.Prefix}', but is no part of this journal. "
         + "Check that the clusters are not swapped");

@@ -53,7 +53,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         var map = view.Map
             ?? throw Refuse($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
         var number = FindCluster(map, name);
-        await CopyCheck.RequireNoCopyAsync(router, view, endpoints is not null || KnowsOriginal, cancellationToken).AnyContext();
+        await CopyCheck.RequireNoCopyAsync(router, view, name, KnowsOriginal, cancellationToken).AnyContext();
+        var isReplacement = !await CopyCheck.IsServingAsync(view.Parts[number], cancellationToken).AnyContext();
         await view.Parts[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
         if (await router.LearnAsync(view.Parts[number], cancellationToken).AnyContext() is null)
             throw ClusterErrors.ForeignData(view.Parts[number]);
@@ -62,6 +63,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         await FinishMovesAsync(cancellationToken).AnyContext();
         if (endpoints is not null && View.Map is { NextMove: null } settled && settled.Clusters[number].Endpoints != endpoints)
             await DecideAsync(View.Parts[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken).AnyContext();
+        if (isReplacement) await OutdateFormerAsync(cancellationToken).AnyContext();
         await DecideAsync(View.Parts[number], MapStep.Accept, View.Map!, cancellationToken).AnyContext();
         await router.VerifyAsync(View.Parts[number], cancellationToken).AnyContext();
         return await SpreadAsync(cancellationToken).AnyContext();
@@ -110,8 +112,23 @@ internal sealed class JournalGrowth(JournalRouter router)
         }
         else
         {
+            // An interrupted run may have given it its share before a leap.
+            if (map.Version - share.Version >= ReplacementCheck.Leap)
+                await router.Open(wanted with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
             var planned = map.Plan(wanted with { Id = share.Id }, relieved);
             await DecideAsync(View.Parts[0], MapStep.Update, planned, cancellationToken).AnyContext();
+        }
+    }
+
+    /// <summary>Leaves the former cluster two leaps behind. An emptied first cluster cannot decide them until its own turn.</summary>
+    private async Task OutdateFormerAsync(CancellationToken cancellationToken)
+    {
+        var map = await SpreadAsync(cancellationToken).AnyContext();
+        for (var skipped = 0L; skipped < ReplacementCheck.MissedVersions && map.NextMove is null; skipped += ReplacementCheck.Leap)
+        {
+            await View.Parts[0].ChangeAsync(MapStep.Update, map.SkipVersions(ReplacementCheck.Leap), cancellationToken).AnyContext();
+            await router.LearnAsync(View.Parts[0], cancellationToken).AnyContext();
+            map = await SpreadAsync(cancellationToken).AnyContext();
         }
     }
 

@@ -11,21 +11,20 @@ internal sealed class JournalPart
     private readonly ClusterLinks _links;
     private readonly Func<JournalPart, Task> _onMisrouted;
 
-    /// <param name="links">The connections.</param>
-    /// <param name="keys">The journal.</param>
+    /// <param name="router">The journal and its connections.</param>
     /// <param name="cluster">The cluster.</param>
     /// <param name="isMapped">False for the only cluster of a journal without a map.</param>
     /// <param name="onMisrouted">Finds out why the cluster has refused a request for its map.</param>
     /// <param name="onUnanswered">Called when the cluster does not answer.</param>
     public JournalPart(
-        ClusterLinks links, PersistenceKeys keys, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted,
-        Action onUnanswered)
+        JournalRouter router, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted, Action onUnanswered)
     {
-        _links = links;
+        _links = router.Links;
         _onMisrouted = onMisrouted;
-        Keys = keys;
+        Keys = router.Keys;
         Cluster = cluster;
         IsMapped = isMapped;
+        Replacement = new(router, this);
         Urgent = Open(isUrgent: true);
         Other = Open(isUrgent: false);
         Unqueued = Open(isUrgent: null);
@@ -34,6 +33,7 @@ internal sealed class JournalPart
         {
             Outage = isMapped && isUrgent == true ? new(() => ReadShareAsync(Unqueued!, CancellationToken.None)) : null,
             Unanswered = onUnanswered,
+            Replacement = isMapped && isUrgent is not null ? Replacement : null,
         });
     }
 
@@ -44,6 +44,8 @@ internal sealed class JournalPart
     public string Name => Cluster.Name;
 
     public bool IsMapped { get; }
+
+    public ReplacementCheck Replacement { get; }
 
     /// <summary>For writes and recoveries, during which an actor stands still.</summary>
     public QuorumStore Urgent { get; }

@@ -103,6 +103,7 @@ internal sealed class JournalRouter
             var isRestored = share is not null && share.RaftId != part.GetRaftId(found);
             await LearnAsync(part, share, takesMap: !isRestored || TakesAnyMap, cancellationToken).AnyContext();
             if (isRestored && (part.IsMapped || !TakesAnyMap)) throw ClusterErrors.Restored(part);
+            if (await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(part);
             return part.IsMapped ? part.Share = share ?? throw ClusterErrors.NoShare(part) : share;
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
@@ -159,7 +160,7 @@ internal sealed class JournalRouter
     }
 
     /// <summary>Returns the way to a cluster that need not be in the map.</summary>
-    public JournalPart Open(JournalCluster cluster) => new(_links, Keys, cluster, isMapped: true, OnMisroutedAsync, LookAround);
+    public JournalPart Open(JournalCluster cluster) => new(this, cluster, isMapped: true, OnMisroutedAsync, LookAround);
 
     /// <summary>Takes a map if it is newer.</summary>
     public Task AdoptAsync(JournalMap map)
@@ -178,7 +179,7 @@ internal sealed class JournalRouter
     private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
 
     private JournalView CreateUnmapped() =>
-        new(null, [new(_links, Keys, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, LookAround)]);
+        new(null, [new(this, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, LookAround)]);
 
     /// <summary>Asks all clusters for a newer map, one survey at a time. A cluster that fails may have moved to other endpoints.</summary>
     private void LookAround()

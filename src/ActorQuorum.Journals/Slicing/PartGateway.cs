@@ -25,6 +25,8 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
     /// <summary>Called when the cluster does not answer.</summary>
     public Action? Unanswered { get; init; }
 
+    public ReplacementCheck? Replacement { get; init; }
+
     public ulong ClusterId => Inner.ClusterId;
 
     private IStoreGateway Inner => field ??= connect();
@@ -61,6 +63,7 @@ internal sealed class PartGateway(string name, bool isMapped, Func<IStoreGateway
             throw named;
         }
 
+        if (result.IsSuccess && Replacement is { } check) await check.OnAnsweredAsync(isWrite: consistency is null).AnyContext();
         if (result.Error is not { } error) return result;
         if (error.Contains(ShareGuard.Misrouted.Error, StringComparison.Ordinal))
         {

@@ -62,7 +62,8 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
 
         var map = await new JournalGrowth(tool).AcceptAsync(Name, endpoints: null, default);
         var share = await tool.VerifyAsync(tool.Current!.Parts[map.Find(Name)], default);
-        Require(share!.Version == view.Version, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
+        var expected = view.Version + ReplacementCheck.MissedVersions;
+        Require(share!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
         var router = program.CreateRouter(namesAll: true);
         foreach (var id in ledger.Ids) await RecoverAsync(router, id);
         IsDone = true;

@@ -110,6 +110,9 @@ internal sealed class JournalMap
     public JournalMap WithEndpoints(int cluster, string endpoints) =>
         new(Version + 1, Clusters.SetItem(cluster, Clusters[cluster] with { Endpoints = endpoints }), Moves, SealedMoves);
 
+    /// <inheritdoc cref="WithEndpoints"/>
+    public JournalMap SkipVersions(long count) => new(Version + count, Clusters, Moves, SealedMoves);
+
     /// <summary>Returns the map of another journal with the same slices.</summary>
     public JournalMap WithClusters(IEnumerable<JournalCluster> clusters) => new(Version, [.. clusters], Moves, SealedMoves);
 
