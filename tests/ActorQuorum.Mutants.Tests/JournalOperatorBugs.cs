@@ -16,7 +16,7 @@ public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(ou
                 "if (isRestored && (part.IsMapped || !TakesAnyMap))", "if (isRestored && part.IsMapped)"),
             new Edit(Journals + "Slicing/JournalRouter.cs", "takesMap: !isRestored || TakesAnyMap", "takesMap: true")),
         Bug("copy is accepted beside its original",
-            new Edit(Journals + "Slicing/CopyCheck.cs", "if (!isServing) return", "if (found.Count >= 0) return")),
+            new Edit(Journals + "Slicing/CopyCheck.cs", "if (!isServing) return false;", "if (found.Count >= 0) return isServing;")),
         Bug("snapshot ignores the record",
             new Edit(Journals + "Snapshots/SnapshotSaver.cs",
                 "actor, CheckAsync, cancellationToken)", "actor, sequenceNr < 0 ? CheckAsync : null, cancellationToken)"),
