@@ -80,6 +80,45 @@ internal sealed class ClientRun
             Draw<Action>([CutNode, PauseNode, CrashNode, LoseQuorum, CutClient, SlowClient, BlockPool, CloseEntrance, ChangePassword])();
             _cluster.RunFor(s_calm);
         }
+
+        MeetStranger(Draw(Enum.GetValues<StrangerKind>()));
+    }
+
+    /// <summary>A second cluster takes the address of one node. Then the other nodes restart, in turn or together.</summary>
+    private void MeetStranger(StrangerKind kind)
+    {
+        var stranger = Stranger.Start(_cluster, kind);
+        var keys = CountKeys(stranger.Node);
+        var displaced = Draw(_cluster.Nodes);
+        _cluster.TraceFault($"a second cluster ({kind}) takes the address of {displaced.Name}");
+        _entrance.Strangers[displaced.Name] = stranger;
+
+        // With one address, a new client has nothing to compare, and an outage beside a twin looks like a rebuilt cluster.
+        var hasAllAddresses = _entrance.Kind == EntranceKind.Direct;
+        if ((hasAllAddresses || kind != StrangerKind.Twin) && Draw([true, false]))
+        {
+            _excuses.Add(client: null, s_fault + s_return);
+            Restart(_cluster.Nodes, s_fault);
+        }
+        else
+        {
+            foreach (var node in _cluster.Nodes) Restart([node], TimeSpan.FromSeconds(1));
+        }
+
+        if (hasAllAddresses) AddService();
+        _cluster.RunFor(s_calm);
+        if (CountKeys(stranger.Node) != keys)
+            throw new GuaranteeViolationException("ClientsStayWithTheirCluster", "a write has taken effect on the second cluster");
+    }
+
+    private static long CountKeys(SimulatedNode node) => node.Actors!.View.State.View.Keys.Count(KeyWorkload.Keys.Interval);
+
+    private void Restart(IReadOnlyList<SimulatedNode> nodes, TimeSpan downtime)
+    {
+        foreach (var node in nodes) _cluster.Crash(node);
+        _cluster.RunFor(downtime);
+        foreach (var node in nodes) _cluster.Restart(node);
+        _cluster.RunFor(Excuses.MaxSearch);
     }
 
     private T Draw<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];

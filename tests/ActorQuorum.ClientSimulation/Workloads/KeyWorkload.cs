@@ -8,7 +8,6 @@ internal sealed class KeyWorkload
 {
     private const int PutsAtOnce = 3;
 
-    private static readonly StoreRange s_keys = StoreRange.StartingWith("keys/");
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(10.1);
 
     /// <summary>A copy that calls itself current lacks no change that is older than this.</summary>
@@ -20,6 +19,8 @@ internal sealed class KeyWorkload
     private readonly List<(long Revision, TimeSpan At)> _acknowledged = [];
     private readonly HashSet<string> _refused = [];
     private int _lastKey;
+
+    public static StoreRange Keys { get; } = StoreRange.StartingWith("keys/");
 
     public int Writes => _acknowledged.Count;
 
@@ -79,7 +80,7 @@ internal sealed class KeyWorkload
     {
         SortedSet<long> seen = [];
         service.Start(_ => WatchAsync(service, seen));
-        using var copy = new LocalCopy(service.Store, s_keys);
+        using var copy = new LocalCopy(service.Store, Keys);
         var startedAt = service.Now;
         while (true)
         {
@@ -97,7 +98,7 @@ internal sealed class KeyWorkload
 
     private async Task WatchAsync(Service service, SortedSet<long> seen)
     {
-        await foreach (var changes in service.Store.WatchAsync(s_keys, fromRevision: 1))
+        await foreach (var changes in service.Store.WatchAsync(Keys, fromRevision: 1))
         {
             service.Check(changes.Revision > seen.Max, "WatchesMissNothing", $"its watch repeats revision {changes.Revision}");
             seen.Add(changes.Revision);

@@ -40,6 +40,9 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
     /// <summary>Until this time, the address refuses new connections, and a proxy returns 503.</summary>
     public TimeSpan ClosedUntil { get; set; }
 
+    /// <summary>New connections to a node with one of these names reach another cluster instead.</summary>
+    public Dictionary<string, Stranger> Strangers { get; } = [];
+
     public QuorumClientOptions Options => new() { Endpoints = [.. _namesByAddress.Keys] };
 
     /// <summary>Creates the production client. Only its connections are simulated.</summary>
@@ -56,13 +59,18 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
     public SimulatedNode? Dial(string address, uint number)
     {
         if (cluster.Now < ClosedUntil) return null;
-        return only ?? kind switch
+        var reached = only ?? kind switch
         {
             EntranceKind.Direct => cluster.Nodes.LastOrDefault(node => node.Name == _namesByAddress[address]),
             EntranceKind.Name => cluster.Nodes[(int)(number % cluster.Nodes.Count)],
             _ => ChooseReady(),
         };
+        return reached is null ? null : Redirect(reached);
     }
+
+    /// <summary>The node must be running.</summary>
+    public SimulatedServer GetServer(SimulatedNode node) =>
+        (Strangers.Values.FirstOrDefault(stranger => stranger.Node == node)?.Servers ?? cluster.Servers).Of(node);
 
     /// <summary>A member's name need not be a valid name of a host.</summary>
     private static string GetAddress(SimulatedNode node) =>
@@ -71,6 +79,8 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
             : FormattableString.Invariant($"member.{node.Number}.test:2379");
 
     private static bool IsInHostName(char next) => char.IsAsciiLetterLower(next) || char.IsAsciiDigit(next) || next == '-';
+
+    private SimulatedNode Redirect(SimulatedNode node) => Strangers.GetValueOrDefault(node.Name)?.Node ?? node;
 
     private SimulatedNode? ChooseReady()
     {
@@ -84,7 +94,7 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
     /// <summary>Finds the ready nodes, now and after each period.</summary>
     private void CheckHealth()
     {
-        _ready = [.. cluster.Nodes.Where(IsReady)];
+        _ready = [.. cluster.Nodes.Where(node => IsReady(Redirect(node)))];
         cluster.Simulation.After(s_healthPeriod, CheckHealth);
     }
 

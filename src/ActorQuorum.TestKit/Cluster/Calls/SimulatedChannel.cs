@@ -48,7 +48,7 @@ internal sealed class SimulatedChannel(
 
         Metadata headers = [.. WatchProtocol.RequireLeader];
         if (renewal.Token is not null) headers.Add("authorization", renewal.Token);
-        call.Open(entrance.Cluster.Servers.Of(node), EtcdMethods.LeaseKeepAlive.FullName, headers, onBroken: static () => { });
+        call.Open(entrance.GetServer(node), EtcdMethods.LeaseKeepAlive.FullName, headers, onBroken: static () => { });
         call.Send(requests => requests.Add(new LeaseKeepAliveRequest { ID = renewal.Id }.ToByteArray()));
         call.Send(requests => requests.End());
     }
@@ -126,7 +126,7 @@ internal sealed class SimulatedChannel(
 
         HasEverConnected = true;
         if (isNew) _opensUntil = entrance.Cluster.Now + Dialer.Timeout;
-        return _server = entrance.Cluster.Servers.Of(node);
+        return _server = entrance.GetServer(node);
     }
 
     /// <summary>TCP repeats a lost handshake after a second.</summary>
