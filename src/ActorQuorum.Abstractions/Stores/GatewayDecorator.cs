@@ -9,6 +9,8 @@ internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
 
     public ulong ClusterId => inner.ClusterId;
 
+    public ClusterStay? Stay => inner.Stay;
+
     public QuorumException? Outage => inner.Outage;
 
     public TimeSpan LeaveTimeout => inner.LeaveTimeout;

@@ -37,6 +37,9 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>The id of the Raft cluster, for a gateway whose answers have no header.</summary>
     ulong ClusterId => 0;
 
+    /// <summary>Null for a gateway that never moves to another cluster.</summary>
+    ClusterStay? Stay => null;
+
     /// <summary>Why no node accepts requests at the moment, or null. It explains a request that its caller has given up.</summary>
     QuorumException? Outage => null;
 

@@ -21,8 +21,13 @@ internal static class PagedRead
             Key = UnsafeByteOperations.UnsafeWrap(keys.Start), RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd),
             Limit = FirstPageKeys,
         };
+        ClusterStay? stay = null;
         await foreach (var page in s_pager.ReadAsync(request, next => TryReadAsync(store, next, cancellationToken)).AnyContext())
+        {
+            stay ??= store.Gateway.Stay;
+            if (stay is { HasEnded: true }) throw ClusterStay.CreateError(request.Revision);
             yield return page.ToPage(request.Revision);
+        }
     }
 
     private static async Task<RangeResponse?> TryReadAsync(QuorumStore store, RangeRequest request, CancellationToken cancellationToken)

@@ -33,6 +33,9 @@ public sealed class QuorumLeases
     /// <inheritdoc cref="IStoreGateway.Outage"/>
     internal QuorumException? Outage => _gateway.Outage;
 
+    /// <inheritdoc cref="IStoreGateway.Stay"/>
+    internal ClusterStay? Stay => _gateway.Stay;
+
     /// <inheritdoc cref="IStoreGateway.LeaveTimeout"/>
     internal TimeSpan LeaveTimeout => _gateway.LeaveTimeout;
 
