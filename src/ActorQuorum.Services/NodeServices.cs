@@ -85,6 +85,7 @@ internal sealed class NodeServices : IDisposable
         _watches = new()
         {
             EventMemory = host.Budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches, ProgressPeriod = server.ProgressInterval,
+            Stopping = host.Stopping,
         };
         _batches = new(_watches, host.Time);
     }

@@ -26,6 +26,8 @@ internal static class EtcdErrors
     public const string SessionExpired =
         "actorquorum: the write session has expired, so an earlier attempt may or may not have taken effect";
 
+    public const string OtherCluster = "actorquorum: try again: the call is meant for another cluster";
+
     public const string NeedsUpgrade = "actorquorum: the request needs a higher feature level; upgrade all members";
 
     public const string TooManyKeys = "actorquorum: the cluster holds too many idempotency keys; retry when older ones have expired";

@@ -65,6 +65,9 @@ internal sealed partial class RaftCore
     /// <summary>Whether this member can vote and counts for quorums.</summary>
     public bool CanVote => _state.Proven;
 
+    /// <summary>The hash of the founders, or zero while it can still change.</summary>
+    public ulong ProvenFounding => CanVote ? Fingerprint : 0;
+
     public RaftLog Log => _log;
 
     /// <summary>The latest configuration in the log.</summary>

@@ -135,7 +135,7 @@ internal sealed class DirectCalls(
         return headers.ContentType == GrpcMiddleware.ContentType && Activity.Current is null
             && (headers.GrpcTimeout.Count == 0 || (GrpcTimeout.TryParse(headers.GrpcTimeout!, out timeout) && timeout > TimeSpan.Zero))
             && !node.Startup.IsStarting && node.Startup.Progress is null && !node.Leader.ShouldReject(call)
-            && admin?.IsUsedBy(call.Http.Connection) != true;
+            && !node.Access.Cluster.ShouldReject(call) && admin?.IsUsedBy(call.Http.Connection) != true;
     }
 
     /// <summary>Consumes the bytes if they are exactly one small, uncompressed message, for which the budget has room.</summary>

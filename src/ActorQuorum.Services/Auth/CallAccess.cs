@@ -72,6 +72,8 @@ internal sealed class CallAccess(
 
     public AuthTokens Tokens { get; init; } = new(time);
 
+    public ClusterRequirement Cluster { get; } = new(node);
+
     public bool AllowsRemoteAdministration { get; init; }
 
     /// <summary>Read this before a call is checked, because the node can catch up between the check and the response.</summary>
@@ -103,6 +105,8 @@ internal sealed class CallAccess(
     /// <exception cref="RpcException">The call is refused.</exception>
     public void Check(object? request, ServerCallContext context)
     {
+        Cluster.Check(ClientCall.Of(context));
+
         // It reveals only a log index, and clients need it at both addresses.
         if (request is OpenSessionRequest) return;
         var rule = GetRule(request, context.Method);

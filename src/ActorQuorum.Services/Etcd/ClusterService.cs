@@ -31,8 +31,10 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         var status = node.Status;
         var response = new MemberListResponse { Header = Header, Members = { ToWire(status.Members, context) } };
 
-        // Only a joining node needs the level. JSON stays as in etcd, because some of its readers reject unknown fields.
-        if (!ClientCall.Of(context).IsJson) response.FeatureLevel = (uint)status.FeatureLevel;
+        // JSON stays as in etcd, because some of its readers reject unknown fields.
+        if (ClientCall.Of(context).IsJson) return response;
+        response.FeatureLevel = (uint)status.FeatureLevel;
+        response.Founding = IServedNode.Of(node)?.View?.Core.Founding ?? 0;
         return response;
     }
 

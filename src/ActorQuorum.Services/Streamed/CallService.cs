@@ -110,6 +110,7 @@ internal sealed class CallService(
     /// <summary>Returns null if the stream must end.</summary>
     private Caller? FindCaller(ClientCall call) =>
         stopping.IsCancellationRequested || startup.IsStarting || startup.Progress is not null || access.NeedsLogin(call)
+        || access.Cluster.ShouldReject(call)
             ? null
             : access.GetCaller(call);
 }

@@ -7,6 +7,9 @@ internal sealed record WatchServiceOptions
     /// <summary>How often a watch without events gets a progress notification, as in etcd.</summary>
     public TimeSpan ProgressPeriod { get; init; } = TimeSpan.FromMinutes(10);
 
+    /// <summary>Cancelled when the node begins to stop.</summary>
+    public CancellationToken Stopping { get; init; }
+
     /// <summary>The size above which a response is split, if the watch requested fragments.</summary>
     public int FragmentBytes { get; init; } = 2 << 20;
 

@@ -90,6 +90,9 @@ internal sealed class WatchStream : IDisposable
         {
             Header = Header, CheckUser = CheckUser,
         };
+
+        // A quiet watch would otherwise resume at an old revision, which may have been compacted.
+        using var stopping = _options.Stopping.Register(() => _work.Writer.TryWrite(() => SendProgressAsync(isLast: true)));
         while (await _work.Reader.WaitToReadAsync(cancellationToken))
         {
             while (_work.Reader.TryRead(out var work)) await work();
@@ -224,14 +227,14 @@ internal sealed class WatchStream : IDisposable
     {
         if (_notifiesProgress) return;
         _notifiesProgress = true;
-        SchedulePeriodic(_options.ProgressPeriod, SendProgressAsync);
+        SchedulePeriodic(_options.ProgressPeriod, () => SendProgressAsync(isLast: false));
     }
 
-    private async ValueTask SendProgressAsync()
+    private async ValueTask SendProgressAsync(bool isLast)
     {
         foreach (var watch in _watches.Values.Where(watch => watch.WantsProgress).ToArray())
         {
-            if (watch.IsQuiet && GetProgress(watch) is { } revision && revision >= _minProgress)
+            if ((watch.IsQuiet || isLast) && GetProgress(watch) is { } revision && revision >= _minProgress)
                 await _output.SendAsync(new(Header(revision), watch.Id));
             watch.IsQuiet = true;
         }

@@ -13,6 +13,9 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
 
     public long LastTerm { get; init; }
 
+    /// <inheritdoc cref="RaftCore.ProvenFounding"/>
+    public ulong Founding { get; init; }
+
     /// <summary>Returns this status if it is still right. Half of the turns change nothing in it.</summary>
     public CoreStatus Update(RaftCore core) =>
         LastIndex == core.Log.LastIndex && CommitIndex == core.CommitIndex && LastTerm == core.Log.LastTerm
@@ -24,6 +27,6 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     public static CoreStatus From(RaftCore core) =>
         new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.CanVote)
         {
-            Trouble = core.Trouble, LastTerm = core.Log.LastTerm, CanWitness = core.CanWitness,
+            Trouble = core.Trouble, LastTerm = core.Log.LastTerm, CanWitness = core.CanWitness, Founding = core.ProvenFounding,
         };
 }

@@ -1,0 +1,33 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Server.Errors;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>Refuses a call whose <see cref="ClusterMark.Header"/> names another cluster, before it has any effect.</summary>
+internal sealed class ClusterRequirement(IQuorumNode node)
+{
+    private readonly IServedNode? _served = IServedNode.Of(node);
+
+    /// <summary>A mark without the founding is refused too, so that its client learns the whole mark.</summary>
+    public bool ShouldReject(ClientCall call)
+    {
+        var header = call.GetHeader(ClusterMark.Header);
+        if (header.Count == 0 || header == ClusterMark.Any || _served?.View is not { } view) return false;
+        if (!ClusterMark.TryParse(header.ToString(), out var wanted) || wanted.Id != view.ClusterId) return true;
+        var core = view.Core;
+        var hasNoRecordOfFounders = core is { CanVote: true, Founding: 0 };
+        return wanted.Founding != core.Founding && !hasNoRecordOfFounders;
+    }
+
+    /// <exception cref="RpcException">The call is meant for another cluster, or the node cannot tell yet.</exception>
+    public void Check(ClientCall call)
+    {
+        if (!ShouldReject(call)) return;
+        var status = _served!.View!.Core.CanVote
+            ? new Status(StatusCode.Unavailable, EtcdErrors.OtherCluster)
+            : ErrorTable.Starting("this node has not founded or joined a cluster yet");
+        throw status.ToException();
+    }
+}
