@@ -58,6 +58,8 @@ internal sealed class ClientGateway : IStoreGateway
 
     public long Term => Volatile.Read(ref _term);
 
+    public ClusterStay Stay => _session.Home.Stay;
+
     public QuorumException? Outage => _session.Outage is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;
@@ -70,13 +72,17 @@ internal sealed class ClientGateway : IStoreGateway
     public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
     {
         var failures = Volatile.Read(ref _blockingFailures);
-        var count = (uint)_session.Endpoints.Count;
-        var endpoint = _session.Endpoints[(int)(failures % count)];
-        endpoint.Link.Channel.KeepAliveWithoutPool(new(id, endpoint.Login?.Token, failures / count, timeout, isRenewed =>
+        var endpoints = _session.Endpoints;
+        var count = (uint)endpoints.Count;
+        var endpoint = endpoints[(int)(failures % count)];
+        endpoint.Link.Channel.KeepAliveWithoutPool(
+            new(id, endpoint.Login?.Token, failures / count, timeout, OnDone) { Cluster = _session.Home.Current?.Mark });
+
+        void OnDone(bool isRenewed)
         {
             if (!isRenewed) Interlocked.CompareExchange(ref _blockingFailures, failures + 1, failures);
             done(isRenewed);
-        }));
+        }
     }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -228,7 +234,8 @@ internal sealed class ClientGateway : IStoreGateway
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, ReadOnlyMemory<byte> query,
         CancellationToken cancellationToken)
     {
-        var call = _session.CallAsync(start, CallRules.Read(_timeout, Supervision.Copies), cancellationToken);
+        var rules = CallRules.Read(_timeout, Supervision.Copies) with { HasEncodedHeader = true };
+        var call = _session.CallAsync(start, rules, cancellationToken);
         return ReadAsync(call, read, query, isWrite: false);
     }
 

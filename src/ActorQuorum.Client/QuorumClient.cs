@@ -45,12 +45,14 @@ public sealed class QuorumClient : IDisposable
         var login = options.User is { } user
             ? new Login(user, options.Password ?? "", Scheduler.Time) { ReadOptions = options.ReadAgain }
             : null;
-        var endpoints = addresses.Select(address => new Endpoint(address, login, tls, channels: channels));
-        _session = new([.. endpoints], options.PrefersLeader);
+        var source = options.ReadAgain is { } read ? new EndpointSource(read, Open) : null;
+        _session = new([.. addresses.Select(Open)], options.PrefersLeader, options.Home, source);
         IStoreGateway gateway = new TracedGateway(new ClientGateway(_session, options.RequestTimeout), _session);
         Gateway = decorate?.Invoke(gateway) ?? gateway;
         Store = new(Gateway);
         Leases = new(Gateway);
+
+        Endpoint Open(string address) => new(address, login, tls, channels: channels);
     }
 
     /// <summary>The key-value store of the cluster.</summary>

@@ -176,11 +176,12 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
     private async Task ReadAndWatchAsync(Attempt attempt, Attempt? previous)
     {
+        var replaced = _store.Gateway.Stay?.Ended ?? CancellationToken.None;
         await ReadAsync().AnyContext();
         _readAt = _time.GetTimestamp();
         attempt.HasRead = true;
         previous?.NextRead.TrySetResult();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token, replaced);
         var watch = _store.WatchAsync(_range.Interval, _current.Revision + 1, WatchKind.Unbroken, ended.Token);
         await foreach (var changes in watch.AnyContext())
         {

@@ -24,6 +24,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     private static readonly TimeSpan s_maxSignalWait = TimeSpan.FromMilliseconds(500);
 
     private readonly QuorumLeases _leases;
+    private readonly CancellationToken _replaced;
     private readonly TimeSpan _timeToLive;
     private readonly TimeProvider _time;
     private readonly TimeProvider _deadlineTime;
@@ -38,8 +39,9 @@ internal sealed class RenewedLease : IAsyncDisposable
     private bool _wasAtRisk;
     private volatile bool _isDisposing;
 
-    private RenewedLease(QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time)
+    private RenewedLease(QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time, ClusterStay? stay)
     {
+        _replaced = stay?.Ended ?? CancellationToken.None;
         (_leases, Id, _timeToLive, _sentAt, _time) = (leases, id, timeToLive, sentAt, time);
         var urgentTime = Scheduler.GetUrgent(time);
         _deadlineTime = urgentTime ?? time;
@@ -51,6 +53,9 @@ internal sealed class RenewedLease : IAsyncDisposable
             _lost.Token.UnsafeRegister(static backup => ((BackupRenewal)backup!).Dispose(), _backup);
         }
 
+        // A restored cluster has the lease too, but other holders may have had its locks since the backup.
+        var replacement = _replaced.UnsafeRegister(static self => _ = ((RenewedLease)self!).LoseAsync(ClusterStay.EndReason), this);
+        _lost.Token.UnsafeRegister(_ => replacement.Unregister(), null);
         SetTimers();
         _renewalTask = RenewAsync();
     }
@@ -68,6 +73,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         get
         {
+            if (_replaced.IsCancellationRequested) return false;
             lock (_gate) return !(_isLost |= _lost.IsCancellationRequested || GetTimeUntil(LostAfter) == TimeSpan.Zero);
         }
     }
@@ -108,13 +114,16 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<RenewedLease> GrantAsync(QuorumLeases leases, TimeSpan timeToLive, TimeProvider time)
     {
+        var stay = leases.Stay;
+        if (stay is not null) await stay.Settled.AnyContext();
+
         // Stop waiting once the new lease would already count as lost. A response can take that long if the leader is partitioned.
         using var timeout = new CancellationTokenSource(timeToLive * LostAfter, time);
         var sentAt = time.GetTimestamp();
         try
         {
             var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).AnyContext();
-            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time);
+            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, stay);
             if (lease.IsValid) return lease;
             await lease.DisposeAsync().AnyContext();
         }
@@ -123,6 +132,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             // If the lease is granted anyway, it expires on its own.
         }
 
+        if (stay is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time).AnyContext();
         if (leases.Outage is { } outage) throw new QuorumException(QuorumError.TimedOut, outage.Message) { Cause = outage.Cause };
         throw new QuorumException(
             QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");

@@ -84,6 +84,14 @@ internal sealed partial class EtcdClient
         }
     }
 
-    private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> serve, TimeSpan patience, CancellationToken cancellationToken) =>
-        TranslateAsync(_session.StreamAsync(serve, new(Repetition.Stream, new(Time.GetTimestamp(), patience)), Time, cancellationToken));
+    private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> serve, TimeSpan patience, CancellationToken cancellationToken)
+    {
+        var stay = _session.Home.Stay;
+        var rules = new CallRules(Repetition.Stream, new(Time.GetTimestamp(), patience));
+        return TranslateAsync(_session.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
+
+        Task<T> AttemptAsync(StreamAttempt attempt) => stay.HasEnded
+            ? throw new CommandFailedException(ExitCode.Failed, $"{ClusterStay.EndReason}. Run the command again.")
+            : serve(attempt);
+    }
 }

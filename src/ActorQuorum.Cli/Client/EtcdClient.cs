@@ -18,15 +18,17 @@ namespace ActorQuorum.Cli.Client;
 /// <param name="timeout">The total time allowed for all calls, measured from construction.</param>
 /// <param name="login">The user for all calls, or null.</param>
 /// <param name="tls">TLS for all endpoints, or null.</param>
-internal sealed partial class EtcdClient(IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null)
-    : IDisposable
+/// <param name="home">Keeps the clients of one command with the same cluster, or is null.</param>
+internal sealed partial class EtcdClient(
+    IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null, HomeCluster? home = null) : IDisposable
 {
     /// <summary>etcd's error for a call that needs a user.</summary>
     public const string NoUserMessage = "etcdserver: user name is empty";
 
     public static readonly string NoUserAdvice = $"The cluster requires authentication: pass --user, or set {Login.Variable}.";
 
-    private readonly Session _session = new([.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))]);
+    private readonly Session _session =
+        new([.. addresses.Select(address => new Endpoint(address, login, tls, TlsFiles.Names))], home: home);
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
 
     public Session Session => _session;

@@ -27,8 +27,11 @@ internal sealed class Endpoint : IDisposable
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
 
+    private static readonly Metadata s_anyCluster = new() { { IChannel.ProbeHeader, "true" }, { ClusterMark.Header, ClusterMark.Any } };
+
     private readonly Dialer _dialer;
     private readonly Func<IChannel> _openChannel;
+    private readonly Func<CallOptions, Task<bool>> _isStranger;
     private readonly Lock _gate = new();
     private Link? _watchLink;
     private bool _isDisposed;
@@ -41,11 +44,13 @@ internal sealed class Endpoint : IDisposable
     {
         Address = address;
         Login = login;
+        _isStranger = IsStrangerAsync;
         names ??= TlsSettingNames.Default;
         tls ??= EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(names) : null;
         _dialer = new(new((tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address)), tls, names);
         TokenSource? tokens = login is null ? null : GetTokenAsync;
-        _openChannel = () => channels?.Invoke(address, tokens) ?? new HttpChannel(_dialer, tokens, maxAnswerBytes);
+        MarkSource marks = () => Home?.Header;
+        _openChannel = () => channels?.Invoke(address, tokens, marks) ?? new HttpChannel(_dialer, tokens, maxAnswerBytes, marks);
         Link = new(_openChannel());
         Health = new(this);
     }
@@ -65,6 +70,15 @@ internal sealed class Endpoint : IDisposable
         get => Volatile.Read(ref _failedAt);
         set => Volatile.Write(ref _failedAt, value);
     }
+
+    /// <summary>Null for an endpoint outside a session, which talks to any cluster.</summary>
+    public HomeCluster? Home { get; set; }
+
+    /// <summary>Called when a node of another cluster has answered. It returns the text for the error.</summary>
+    public Func<string>? OnStranger { get; set; }
+
+    /// <summary>Whether the address has left the client's settings.</summary>
+    public bool IsRetired { get; private set; }
 
     public EndpointHealth Health { get; }
 
@@ -168,12 +182,30 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <exception cref="CallFailedException">The server returned an error or did not respond in time.</exception>
-    public Task<StatusResponse> ReadStatusAsync(
-        TimeSpan timeout, Metadata? headers = null, CancellationToken cancellationToken = default) =>
-        CallAsync(
+    public async Task<StatusResponse> ReadStatusAsync(
+        TimeSpan timeout, Metadata? headers = null, CancellationToken cancellationToken = default)
+    {
+        var status = await CallAsync(
             (node, options) => node.Calls.AsyncUnaryCall(
                 EtcdMethods.Status, null, headers is null ? options : options.WithHeaders(headers), new StatusRequest()),
-            timeout, cancellationToken);
+            timeout, cancellationToken).AnyContext();
+        return Home?.IsStranger(status.Header?.ClusterId) == true ? throw TranslateException(OtherCluster()) : status;
+    }
+
+    /// <summary>The list of members needs neither a login nor a leader.</summary>
+    public static AsyncUnaryCall<MemberListResponse> AskForCluster(Endpoint node, CallOptions options) =>
+        node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
+
+    /// <summary>Returns the refusal that a node would have sent if it checked the client's mark.</summary>
+    public static RpcException OtherCluster() => new(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
+
+    /// <summary>Closes the connections when their calls have ended.</summary>
+    public void Retire()
+    {
+        IsRetired = true;
+        Link.Channel.Reconnect();
+        _watchLink?.Channel.Reconnect();
+    }
 
     /// <summary>Returns the text of a status, followed by the reason if the node has sent one.</summary>
     public static string GetMessage(RpcException e) =>
@@ -194,6 +226,7 @@ internal sealed class Endpoint : IDisposable
         { DebugException: { } error } => FindConnectFailure(error) is { } cause
             ? new(CallFailure.NotSent, cause.Message, e) { Address = Address, IsTlsError = cause.IsTlsError }
             : CreateException(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
+        { Detail: EtcdErrors.OtherCluster } => CreateException(CallFailure.NotTaken, OnStranger?.Invoke() ?? e.Status.Detail, e),
         { StatusCode: StatusCode.Unavailable } status
             when NotTakenMessages.Contains(status.Detail) || status.Detail.StartsWith(TryAgainPrefix, StringComparison.Ordinal) =>
             CreateException(CallFailure.NotTaken, status.Detail, e),
@@ -215,7 +248,15 @@ internal sealed class Endpoint : IDisposable
     private ValueTask<string?> GetTokenAsync(string method, bool isProbe, CancellationToken cancellationToken) =>
         !Login.IsNeededFor(method) ? default
         : isProbe ? new(Login!.Token)
-        : Login!.GetTokenAsync(Calls, cancellationToken);
+        : Login!.GetTokenAsync(Calls, _isStranger, cancellationToken);
+
+    private async Task<bool> IsStrangerAsync(CallOptions options)
+    {
+        if (Home?.Current is null) return false;
+        using var call = AskForCluster(this, options);
+        await ((Task)call.ResponseAsync).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        return call.ResponseAsync.IsCompletedSuccessfully && Home.IsStranger((await call.ResponseAsync.AnyContext()).Header?.ClusterId);
+    }
 
     /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>
     private CallFailedException TranslateLoginFailure(RpcException e) => TranslateException(e) switch

@@ -27,6 +27,9 @@ internal static class EtcdMethods
     public static Method<StatusRequest, StatusResponse> Status { get; } =
         Create(MethodType.Unary, "Maintenance", nameof(Status), StatusRequest.Parser, StatusResponse.Parser);
 
+    public static Method<MemberListRequest, MemberListResponse> MemberList { get; } =
+        Create(MethodType.Unary, "Cluster", nameof(MemberList), MemberListRequest.Parser, MemberListResponse.Parser);
+
     public static Method<LeaseKeepAliveRequest, LeaseKeepAliveResponse> LeaseKeepAlive { get; } =
         Create(MethodType.DuplexStreaming, "Lease", nameof(LeaseKeepAlive), LeaseKeepAliveRequest.Parser, LeaseKeepAliveResponse.Parser);
 

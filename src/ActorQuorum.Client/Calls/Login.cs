@@ -32,6 +32,9 @@ internal sealed class Login(string name, string password, TimeProvider time)
     /// <summary>Null before the first call, or if the cluster does not use authentication.</summary>
     public string? Token => _issued?.Text;
 
+    /// <summary>Whether the last login has returned a token, even if that token was rejected since.</summary>
+    public bool IsInUse { get; private set; }
+
     /// <summary>The number of successful logins.</summary>
     public long Count => Interlocked.Read(ref _count);
 
@@ -49,17 +52,25 @@ internal sealed class Login(string name, string password, TimeProvider time)
         error is EtcdErrors.BadToken or EtcdErrors.OldCredentials or EtcdErrors.NoUser;
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
+    /// <remarks>A refused login counts only if <paramref name="isStranger"/> says that the node is of the client's cluster.</remarks>
     /// <exception cref="RpcException">The login failed.</exception>
-    public ValueTask<string?> GetTokenAsync(CallInvoker calls, CancellationToken cancellationToken)
+    public ValueTask<string?> GetTokenAsync(
+        CallInvoker calls, Func<CallOptions, Task<bool>> isStranger, CancellationToken cancellationToken)
     {
         if (Valid is { } cached) return new(cached.Text);
         lock (_gate)
         {
             if (Valid is { } fresh) return new(fresh.Text);
             if (!_pending.TryGetValue(calls, out var login))
-                _pending[calls] = login = new(Scheduler.Run(() => LogInAsync(calls)), time.GetTimestamp());
+                _pending[calls] = login = new(Scheduler.Run(() => LogInAsync(calls, isStranger)), time.GetTimestamp());
             return new(login.Token.WaitAsync(cancellationToken));
         }
+    }
+
+    public AuthenticateRequest ReadCredentials()
+    {
+        if (ReadOptions?.Invoke() is { User: { } user } now) _credentials = new() { Name = user, Password = now.Password ?? "" };
+        return _credentials;
     }
 
     public bool IsWaitingAt(CallInvoker calls)
@@ -87,15 +98,16 @@ internal sealed class Login(string name, string password, TimeProvider time)
         return true;
     }
 
-    private async Task<string?> LogInAsync(CallInvoker calls)
+    private async Task<string?> LogInAsync(CallInvoker calls, Func<CallOptions, Task<bool>> isStranger)
     {
         Activity.Current = null;
         try
         {
-            var token = await AuthenticateAsync(calls).AnyContext();
+            var token = await AuthenticateAsync(calls, isStranger).AnyContext();
             lock (_gate)
             {
                 _issued = new(token, time.GetTimestamp());
+                IsInUse = token is not null;
                 Interlocked.Increment(ref _count);
             }
 
@@ -107,17 +119,18 @@ internal sealed class Login(string name, string password, TimeProvider time)
         }
     }
 
-    private async Task<string?> AuthenticateAsync(CallInvoker calls)
+    private async Task<string?> AuthenticateAsync(CallInvoker calls, Func<CallOptions, Task<bool>> isStranger)
     {
+        var options = new CallOptions(deadline: Scheduler.UtcNow + s_timeout);
         try
         {
-            if (ReadOptions?.Invoke() is { User: { } user } now) _credentials = new() { Name = user, Password = now.Password ?? "" };
-            var request = _credentials;
-            using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, new(deadline: Scheduler.UtcNow + s_timeout), request);
+            using var call = calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, options, ReadCredentials());
             return (await call.ResponseAsync.AnyContext()).Token;
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.FailedPrecondition)
+        catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.InvalidArgument)
         {
+            if (await isStranger(options).AnyContext()) throw Endpoint.OtherCluster();
+            if (e.StatusCode == StatusCode.InvalidArgument) throw;
             return null;
         }
         catch (RpcException e) when (e.Status.DebugException is not null

@@ -40,8 +40,11 @@ public sealed record QuorumClientOptions
     /// </summary>
     public bool PrefersLeader { get; init; } = true;
 
-    /// <summary>Returns the settings from their source, or null if they are invalid. Each login takes its user from them.</summary>
+    /// <summary>Returns the settings from their source, or null if they are invalid. The endpoints and the login follow them.</summary>
     internal Func<QuorumClientOptions?>? ReadAgain { get; init; }
+
+    /// <summary>Keeps the clients of one host with the same cluster. If it is null, a client chooses by itself.</summary>
+    internal HomeCluster? Home { get; init; }
 
     /// <summary>Reads a connection string, such as <c>10.0.0.1:2391,10.0.0.2:2391;User=shop;Password=secret</c>.</summary>
     /// <param name="connectionString">The properties as pairs with semicolons between them. The endpoints need no name.</param>

@@ -40,8 +40,14 @@ internal readonly record struct CallRules(Repetition Repetition, Deadline Deadli
     /// <summary>Whether the method needs a feature level. A server without it proves that no attempt has had an effect.</summary>
     public bool IsNewMethod { get; init; }
 
+    /// <summary>Whether the answer is an encoded response of etcd's API.</summary>
+    public bool HasEncodedHeader { get; init; }
+
     /// <summary>Whether an endpoint gets the call without first showing that it responds.</summary>
     public bool SkipsProbes { get; init; }
+
+    /// <summary>Whether a stream calls <see cref="Session.AdmitAsync"/> itself, because it must see each failure.</summary>
+    public bool AdmitsItself { get; init; }
 
     /// <summary>The endpoint at which the first attempt has already begun, or null.</summary>
     public Endpoint? First { get; init; }

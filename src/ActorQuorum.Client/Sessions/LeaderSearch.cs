@@ -8,7 +8,7 @@ namespace ActorQuorum.Client.Sessions;
 /// Finds the leader among the endpoints, in the background. A follower must forward each write and ask for each read, so the leader
 /// answers sooner and with less work.
 /// </summary>
-internal sealed class LeaderSearch(IReadOnlyList<Endpoint> endpoints)
+internal sealed class LeaderSearch(Session session)
 {
     /// <summary>While a client is in use, it asks this often. Between searches, it needs no knowledge of the leader to work.</summary>
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
@@ -21,7 +21,7 @@ internal sealed class LeaderSearch(IReadOnlyList<Endpoint> endpoints)
     private bool _isSearching;
 
     /// <summary>The endpoint that was the leader when it was last asked, unless a call to it has failed since.</summary>
-    public Endpoint? Leader => Volatile.Read(ref _leader);
+    public Endpoint? Leader => Volatile.Read(ref _leader) is { IsRetired: false } leader ? leader : null;
 
     /// <summary>Called after an endpoint has answered a request that needs the leader.</summary>
     public void OnAnswered(Endpoint endpoint)
@@ -52,7 +52,7 @@ internal sealed class LeaderSearch(IReadOnlyList<Endpoint> endpoints)
     private async Task SearchAsync(Endpoint first)
     {
         Endpoint? found = null;
-        foreach (var endpoint in endpoints.OrderBy(endpoint => endpoint == first ? -1 : endpoint.FailedAt))
+        foreach (var endpoint in session.Endpoints.OrderBy(endpoint => endpoint == first ? -1 : endpoint.FailedAt))
         {
             if (!await IsLeaderAsync(endpoint).AnyContext()) continue;
             found = endpoint;

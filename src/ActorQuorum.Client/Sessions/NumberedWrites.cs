@@ -41,7 +41,8 @@ internal sealed class NumberedWrites(Session session)
             {
                 // Such a server would ignore the key.
                 if (!key.IsEmpty || rules.IsNewMethod) throw UpgradeNeeded();
-                return await session.CallAsync(start, CallRules.WriteOnce(rules.Deadline), cancellationToken).AnyContext();
+                var once = CallRules.WriteOnce(rules.Deadline) with { HasEncodedHeader = rules.HasEncodedHeader };
+                return await session.CallAsync(start, once, cancellationToken).AnyContext();
             }
 
             var metadata = new Metadata { { WriteEnvelope.NumberHeader, write.Bytes } };

@@ -1,4 +1,5 @@
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using Grpc.Core;
 
@@ -8,9 +9,7 @@ namespace ActorQuorum.Client.Sessions;
 /// A client's connections to one cluster, and what it knows about them. Every call and stream goes through here. The session executes the
 /// steps of the call's <see cref="Failover"/>, and learns from their results which endpoint to try first.
 /// </summary>
-/// <param name="endpoints">The endpoints in the order in which they are tried at first.</param>
-/// <param name="prefersLeader">Whether requests go to the leader first, once it is found.</param>
-internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLeader = false) : IEndpointOrder, IDisposable
+internal sealed class Session : IEndpointOrder, IDisposable
 {
     /// <summary>Limits the copies of slow calls that are under way, so that they add little to an overloaded cluster.</summary>
     private const int MaxCopies = 64;
@@ -20,19 +19,35 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
     // Allows for the time that the server takes to hash the password.
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
-    private readonly LeaderSearch? _leaders = prefersLeader && endpoints.Count > 1 ? new(endpoints) : null;
+    private readonly LeaderSearch? _leaders;
+    private readonly ClusterSurvey _survey;
+    private readonly SessionEndpoints _endpoints;
     private volatile Endpoint? _preferred;
     private volatile Endpoint? _lastUsed;
     private long _answeredAt;
     private int _copies;
 
-    public IReadOnlyList<Endpoint> Endpoints => endpoints;
+    /// <param name="endpoints">The endpoints in the order in which they are tried at first.</param>
+    /// <param name="prefersLeader">Whether requests go to the leader first, once it is found.</param>
+    /// <param name="home">Shared with other sessions, or null.</param>
+    /// <param name="source">Null if the endpoints never change.</param>
+    public Session(IReadOnlyList<Endpoint> endpoints, bool prefersLeader = false, HomeCluster? home = null, EndpointSource? source = null)
+    {
+        Home = home ?? new();
+        _survey = new(this, Home);
+        _leaders = prefersLeader ? new(this) : null;
+        _endpoints = new(endpoints, source, _survey);
+    }
+
+    public IReadOnlyList<Endpoint> Endpoints => _endpoints.All;
+
+    public HomeCluster Home { get; }
 
     /// <summary>The endpoint that has got the last request, or the first one.</summary>
-    public Endpoint Current => _lastUsed ?? endpoints[0];
+    public Endpoint Current => _lastUsed ?? Endpoints[0];
 
     /// <summary>The endpoint for the next request, if one has answered so recently that it needs no probe.</summary>
-    public Endpoint? Responsive => HasRecentAnswer ? _preferred : null;
+    public Endpoint? Responsive => HasRecentAnswer && _preferred is { IsRetired: false } preferred ? preferred : null;
 
     /// <summary>Why all endpoints have failed a request or a stream, unless one has answered since.</summary>
     public CallFailedException? Outage { get; private set; }
@@ -44,15 +59,15 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
         get
         {
             var answeredAt = Volatile.Read(ref _answeredAt);
-            if (Outage is not null || endpoints.All(endpoint => endpoint.Health.HasFailedSince(answeredAt)))
+            if (Outage is not null || Endpoints.All(endpoint => endpoint.Health.HasFailedSince(answeredAt)))
                 return QuorumClientState.CutOff;
             return _preferred is null ? QuorumClientState.Searching : QuorumClientState.Connected;
         }
     }
 
-    int IEndpointOrder.Count => endpoints.Count;
+    int IEndpointOrder.Count => Endpoints.Count;
 
-    TimeSpan IEndpointOrder.ProbeTimeout => endpoints[0].Login is null ? s_probeTimeout : s_probeTimeoutWithLogin;
+    TimeSpan IEndpointOrder.ProbeTimeout => Endpoints[0].Login is null ? s_probeTimeout : s_probeTimeoutWithLogin;
 
     private bool HasRecentAnswer => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _answeredAt)) < s_probeTimeout;
 
@@ -82,6 +97,7 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
             var attempt = new StreamAttempt(endpoint, () => OnStreamWorks(endpoint, failover));
             try
             {
+                if (!rules.AdmitsItself) await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
                 return await serve(attempt).AnyContext();
             }
             finally
@@ -91,11 +107,28 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
         }
     }
 
+    /// <inheritdoc cref="ClusterSurvey.AdmitAsync"/>
+    public Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
+    {
+        if (endpoint.IsRetired)
+            throw new CallFailedException(CallFailure.NotSent, "the address is no longer in the settings") { Address = endpoint.Address };
+        return _survey.MustAsk && !TriesOnce ? _survey.AdmitAsync(endpoint, rules, cancellationToken) : Task.CompletedTask;
+    }
+
+    /// <summary>Records an answer of the client's cluster, on a stream or to a call.</summary>
+    public void OnClusterAnswered(Endpoint endpoint, bool hasQuorum)
+    {
+        Home.HasLogin = endpoint.Login is { IsInUse: true };
+        Home.OnAnswered(hasQuorum);
+        _survey.OnAnswered();
+        _endpoints.Follow();
+    }
+
     /// <summary>The endpoint that has answered last comes first, and those that have failed come last.</summary>
     public IEnumerable<Endpoint> InOrder()
     {
         var preferred = _preferred;
-        return endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
+        return Endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
     }
 
     /// <summary>Reserves a place for the copy of a call. Return it with <see cref="EndCopy"/>.</summary>
@@ -116,20 +149,23 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
         Volatile.Write(ref _answeredAt, Scheduler.Time.GetTimestamp());
         _lastUsed = endpoint;
         _preferred = _leaders?.Leader ?? endpoint;
-        if (needsLeader) _leaders?.OnAnswered(endpoint);
+        if (needsLeader && Endpoints.Count > 1) _leaders?.OnAnswered(endpoint);
+        OnClusterAnswered(endpoint, needsLeader);
     }
 
-    public void Dispose()
-    {
-        foreach (var endpoint in endpoints) endpoint.Dispose();
-    }
+    public void Dispose() => _endpoints.Dispose();
 
     private async Task<T> RunAsync<T>(Failover failover, Func<Endpoint, Task<T>> attempt, CancellationToken cancellationToken)
     {
+        var stay = Home.Stay;
         try
         {
             while (true)
             {
+                // A write that may have taken effect in one cluster is not repeated in the next.
+                if (failover.Unanswered is null) stay = Home.Stay;
+                else if (stay.HasEnded) throw failover.Unanswered;
+                _endpoints.Follow();
                 switch (failover.Next())
                 {
                     case Step.Send(var endpoint):
@@ -148,6 +184,7 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
                         break;
                     case Step.Pause(var time):
                         Outage = failover.Outage ?? Outage;
+                        Home.OnOutage();
                         await Task.Delay(time, Scheduler.Time, cancellationToken).AnyContext();
                         break;
                     case Step.GiveUp(var failure):
@@ -168,9 +205,11 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
         _lastUsed = endpoint;
         try
         {
+            await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
             var answer = await (rules.Supervision == Supervision.None
                 ? endpoint.CallWithLoginAsync(start, rules.Deadline, cancellationToken)
                 : new SupervisedAttempt<T>(this, endpoint, start, rules).RunAsync(cancellationToken)).AnyContext();
+            if (Home.IsStranger(AnswerHeaders.FindClusterId(answer, rules))) throw AnswerHeaders.FromStranger(endpoint, rules);
             OnAnswered(endpoint, rules.NeedsLeader);
             return answer;
         }
@@ -201,6 +240,12 @@ internal sealed class Session(IReadOnlyList<Endpoint> endpoints, bool prefersLea
             if (timeout >= s_probeTimeout) endpoint.Link.Replace(generation);
             var isLate = e.Status?.StatusCode == StatusCode.DeadlineExceeded;
             failover.OnProbed(endpoint, isLate ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
+        }
+        catch (CallFailedException e) when (e.Status?.Detail == EtcdErrors.OtherCluster)
+        {
+            Demote(endpoint);
+            endpoint.Link.Replace(generation);
+            failover.OnProbed(endpoint, ProbeResult.Unreachable, e);
         }
         catch (CallFailedException e)
         {

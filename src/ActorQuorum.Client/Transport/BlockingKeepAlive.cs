@@ -45,9 +45,9 @@ internal static class BlockingKeepAlive
             socket.Connect(Dialer.Rotate(Dns.GetHostAddresses(host), dialNumber), dialer.Url.Port);
             using Stream stream = dialer.Tls is null ? new NetworkStream(socket) : new SslStream(new NetworkStream(socket));
             (stream as SslStream)?.AuthenticateAsClient(dialer.Tls!.CreateOptions(host));
-            stream.Write(EncodeCall(dialer.Url, token, new LeaseKeepAliveRequest { ID = id }.ToByteArray()));
+            stream.Write(EncodeCall(dialer.Url, token, renewal.Cluster, new LeaseKeepAliveRequest { ID = id }.ToByteArray()));
             var answer = LeaseKeepAliveResponse.Parser.ParseFrom(ReadMessage(stream));
-            return answer.ID == id && answer.TTL > 0;
+            return answer.ID == id && answer.TTL > 0 && (renewal.Cluster is not { } own || own.Id == answer.Header?.ClusterId);
         }
 #pragma warning disable CA1031 // No failure of the network or of TLS may end the process from a background thread.
         catch (Exception)
@@ -57,7 +57,7 @@ internal static class BlockingKeepAlive
         }
     }
 
-    private static byte[] EncodeCall(Uri url, string? token, byte[] request)
+    private static byte[] EncodeCall(Uri url, string? token, ClusterMark? cluster, byte[] request)
     {
         byte[] headers =
         [
@@ -69,6 +69,7 @@ internal static class BlockingKeepAlive
             .. EncodeHeader("te", "trailers"),
             .. EncodeHeader("hasleader", "true"),
             .. token is null ? [] : EncodeHeader("authorization", token),
+            .. EncodeHeader(ClusterMark.Header, cluster?.ToString() ?? ClusterMark.Any),
         ];
         return
         [

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Etcd;
 using Grpc.Core;
 using Grpc.Net.Client;
 
@@ -9,6 +10,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
 {
     private readonly Dialer _dialer;
     private readonly TokenSource? _tokens;
+    private readonly MarkSource? _marks;
     private readonly GrpcChannel _channel;
     private readonly Lock _gate = new();
     private HttpConnection? _current;
@@ -18,10 +20,11 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
     private long _receivedBytes;
 
     /// <remarks>By default, answers have no limit: when a large one arrives, the server has already executed the request.</remarks>
-    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxAnswerBytes)
+    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxAnswerBytes, MarkSource? marks = null)
     {
         _dialer = dialer;
         _tokens = tokens;
+        _marks = marks;
         _channel = GrpcChannel.ForAddress(dialer.Url, new() { HttpHandler = this, MaxReceiveMessageSize = maxAnswerBytes });
         Calls = _channel.CreateCallInvoker();
     }
@@ -51,6 +54,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        if (_marks?.Invoke() is { } mark) AddHeader(request, ClusterMark.Header, mark);
         if (_tokens is not null)
         {
             var isProbe = request.Headers.NonValidated.Contains(IChannel.ProbeHeader);

@@ -1,3 +1,4 @@
+using ActorQuorum.Etcd;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Transport;
@@ -7,7 +8,10 @@ namespace ActorQuorum.Client.Transport;
 internal delegate ValueTask<string?> TokenSource(string method, bool isProbe, CancellationToken cancellationToken);
 
 /// <summary>Opens a channel to an address. Without a user, there is no source of tokens.</summary>
-internal delegate IChannel ChannelFactory(string address, TokenSource? tokens);
+internal delegate IChannel ChannelFactory(string address, TokenSource? tokens, MarkSource marks);
+
+/// <summary>Returns the mark of the client's cluster, or null. A channel adds it to each call that has none.</summary>
+internal delegate string? MarkSource();
 
 /// <summary>Carries calls to one address, over one connection at a time. This is all that the simulator replaces in the client.</summary>
 internal interface IChannel : IDisposable
@@ -38,7 +42,11 @@ internal interface IChannel : IDisposable
 /// <param name="DialNumber">Selects one of a name's addresses.</param>
 /// <param name="Timeout">The time for the connection and the answer.</param>
 /// <param name="Done">Learns whether the lease was renewed.</param>
-internal sealed record LeaseRenewal(long Id, string? Token, uint DialNumber, TimeSpan Timeout, Action<bool> Done);
+internal sealed record LeaseRenewal(long Id, string? Token, uint DialNumber, TimeSpan Timeout, Action<bool> Done)
+{
+    /// <summary>The client's cluster. A restored copy of it has the same leases.</summary>
+    public ClusterMark? Cluster { get; init; }
+}
 
 /// <summary>A call was not sent, because there was no usable connection.</summary>
 internal sealed class NotConnectedException(string message, Exception? cause, bool isTlsError) : IOException(message, cause)

@@ -1,6 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Client.Watches;
 
@@ -29,6 +30,9 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     public KeyInterval Keys => keys;
 
     public WatchDetails Details { get; init; }
+
+    /// <summary>The stay whose cluster has counted the watch's revisions.</summary>
+    public required ClusterStay Stay { get; init; }
 
     public WatchStream Stream { get; set; } = stream;
 

@@ -96,7 +96,7 @@ internal sealed class SharedWatches(Session session, WatchBuffers buffers)
                 _ => _nextOrdinary = (_nextOrdinary + 1) % OrdinaryStreams,
             };
             var stream = _streams[place] = _streams[place]?.Newest ?? new(session, buffers, kind, Patience);
-            var watch = new SharedWatch(keys, fromRevision, stream) { Details = details };
+            var watch = new SharedWatch(keys, fromRevision, stream) { Details = details, Stay = session.Home.Stay };
             stream.Add(watch);
             return watch;
         }

@@ -16,6 +16,11 @@ internal sealed class StreamPulse
     /// <summary>More than pings and their answers take in one tick.</summary>
     private const int MinProgressBytes = 4 << 10;
 
+    /// <summary>Earlier releases and etcd can report progress before they have sent all events.</summary>
+    private const int MinLevelForProgress = 10;
+
+    private long _askedAtRevision;
+    private bool _wantsProgress;
     private int _patience = MinPatience;
     private long _bytes;
     private long _responses;
@@ -56,6 +61,18 @@ internal sealed class StreamPulse
         _awaitsPong = true;
         return true;
     }
+
+    /// <summary>A quiet watch must keep up with the store's revision, or it could not resume after a compaction.</summary>
+    public void OnPong(long revision, uint featureLevel)
+    {
+        _wantsProgress = featureLevel >= MinLevelForProgress && revision != _askedAtRevision;
+        _askedAtRevision = revision;
+    }
+
+    /// <summary>A new watch can begin far behind the store's revision.</summary>
+    public void OnWatchCreated() => _askedAtRevision = 0;
+
+    public bool TryAskForProgress() => Interlocked.Exchange(ref _wantsProgress, false);
 
     public void OnResponse(bool isPong)
     {

@@ -31,7 +31,7 @@ internal static class WatchErrors
     /// <summary>Describes the end of a stream whose watches can resume.</summary>
     public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)
     {
-        var failure = error is RpcException ended ? endpoint.TranslateException(ended) : null;
+        var failure = error is RpcException ended ? endpoint.TranslateException(ended) : error as CallFailedException;
         if (failure is { Failure: not (CallFailure.Refused or CallFailure.WrongEndpoint) }) return failure;
         return new(CallFailure.Unavailable, failure?.Message ?? "the node ended the watch", error) { Address = endpoint.Address };
     }

@@ -5,7 +5,6 @@ using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
-using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Watches;
@@ -19,9 +18,6 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 {
     private const int MaxUnconfirmed = 1024;
 
-    /// <summary>Stands for a ping among the unconfirmed watches.</summary>
-    private const long PingId = long.MinValue;
-
     /// <summary>Beyond this many in a client, a stream with an old token moves all its watches to a new connection.</summary>
     private const int MaxSplitOffStreams = 64;
 
@@ -30,17 +26,13 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private readonly HashSet<SharedWatch> _watches = [];
 
     // These describe the current connection.
-    private readonly Dictionary<long, SharedWatch> _byId = [];
+    private readonly NodeWatches _atNode = new();
     private readonly Queue<SharedWatch> _toCreate = new();
     private readonly Queue<long> _toCancel = new();
-
-    /// <summary>A node answers the requests for new watches in their order, and a refusal has no id.</summary>
-    private readonly Queue<long> _unconfirmed = new();
 
     private readonly ChangeSignal _hasRequests = new();
     private readonly ChangeSignal _hasCaughtUp = new();
     private readonly StreamPulse _pulse = new();
-    private long _lastId;
     private bool _isRunning;
 
     /// <summary>The watch with fragments whose reader the stream waits for, or null.</summary>
@@ -102,7 +94,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
     private void CancelAtNode(SharedWatch watch)
     {
-        if (_byId.Remove(watch.Id)) _toCancel.Enqueue(watch.Id);
+        if (_atNode.Remove(watch)) _toCancel.Enqueue(watch.Id);
         watch.Id = 0;
         _hasRequests.Set();
     }
@@ -111,6 +103,13 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     {
         Remove(watch);
         watch.Fail(failure);
+    }
+
+    private bool FailIfReplaced(SharedWatch watch)
+    {
+        if (!watch.Stay.HasEnded) return false;
+        Fail(watch, ClusterStay.CreateError(watch.Next));
+        return true;
     }
 
     private void FailAll(Func<SharedWatch, Exception> createFailure)
@@ -124,7 +123,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         try
         {
             // The pulse finds a silent node, so the stream needs no probes.
-            var rules = new CallRules(Repetition.Stream, Deadline.After(patience)) { SkipsProbes = true };
+            var rules = new CallRules(Repetition.Stream, Deadline.After(patience)) { SkipsProbes = true, AdmitsItself = true };
             await session.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
         }
         catch (CallFailedException outage)
@@ -163,16 +162,21 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// <summary>Returns when the connection has failed, or is of no further use.</summary>
     private async Task ServeAsync(StreamAttempt attempt)
     {
+        await session.AdmitAsync(attempt.Endpoint, new(Repetition.Stream, default), CancellationToken.None).AnyContext();
+        var stay = session.Home.Stay;
         var channel = attempt.UseWatchLink();
-        using var ended = new CancellationTokenSource();
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stay.Ended);
         using var call = channel.Calls.AsyncDuplexStreamingCall(
             EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: ended.Token));
         var sending = SendAsync(call.RequestStream, ended);
-        var ticking = TickAsync(channel, ended);
+        var ticking = TickAsync(attempt.Endpoint, channel, ended);
         try
         {
             while (await call.ResponseStream.MoveNext(CancellationToken.None).AnyContext())
             {
+                if (stay.HasEnded) return;
+                if (session.Home.IsStranger(call.ResponseStream.Current.Header?.ClusterId)) throw Endpoint.OtherCluster();
+                session.OnClusterAnswered(attempt.Endpoint, hasQuorum: false);
                 attempt.OnProgress();
                 lock (buffers.Gate)
                     if (!TryHandle(attempt.Endpoint, call.ResponseStream.Current))
@@ -189,10 +193,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
     }
 
-    /// <summary>Ends the stream if its node is silent. A stream without watches is left alone.</summary>
-    private async Task TickAsync(IChannel channel, CancellationTokenSource ended)
+    /// <summary>Ends the stream if its node is silent while it has watches, or if its address has left the settings.</summary>
+    private async Task TickAsync(Endpoint endpoint, IChannel channel, CancellationTokenSource ended)
     {
-        for (var isSilent = false; !isSilent;)
+        for (var isSilent = false; !isSilent && !endpoint.IsRetired;)
         {
             await Task.Delay(StreamPulse.Period, Scheduler.Time, ended.Token).AnyContext();
             lock (buffers.Gate)
@@ -230,49 +234,26 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             if (_isSplitOff && _watches.Count == 0) return null;
             List<WatchRequest> batch = [];
-            if (_pulse.TryBeginPing())
-            {
-                _unconfirmed.Enqueue(PingId);
-                batch.Add(StreamPulse.Ping);
-            }
-
+            if (_pulse.TryBeginPing()) batch.Add(_atNode.Ping());
+            if (_pulse.TryAskForProgress()) batch.Add(new() { ProgressRequest = new() });
             while (batch.Count < MaxUnconfirmed && _toCancel.TryDequeue(out var id))
                 batch.Add(new() { CancelRequest = new() { WatchId = id } });
-            while (_unconfirmed.Count < MaxUnconfirmed && _toCreate.TryDequeue(out var watch))
-                if (_watches.Contains(watch))
-                    batch.Add(Create(watch));
+            while (_atNode.Unconfirmed < MaxUnconfirmed && _toCreate.TryDequeue(out var watch))
+                if (_watches.Contains(watch) && !FailIfReplaced(watch))
+                    batch.Add(_atNode.Create(watch));
             return batch;
         }
-    }
-
-    private WatchRequest Create(SharedWatch watch)
-    {
-        watch.Id = ++_lastId;
-        _byId.Add(watch.Id, watch);
-        _unconfirmed.Enqueue(watch.Id);
-        return new()
-        {
-            CreateRequest = new()
-            {
-                WatchId = watch.Id,
-                Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
-                RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
-                StartRevision = watch.Next,
-                PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
-                Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
-                ProgressNotify = true,
-            },
-        };
     }
 
     /// <summary>Returns false if the stream needs a new login.</summary>
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
-        var id = response.Created ? _unconfirmed.Dequeue() : response.WatchId;
-        _pulse.OnResponse(isPong: id == PingId);
+        var id = _atNode.OnResponse(response);
+        _pulse.OnResponse(isPong: id == NodeWatches.PingId);
         if (response.Events.Count > 0) buffers.EventResponses++;
-        if (response.Created && _unconfirmed.Count == MaxUnconfirmed / 2) _hasRequests.Set();
-        if (!_byId.TryGetValue(id, out var watch)) return true;
+        if (response.Created && _atNode.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
+        if (id == NodeWatches.PingId) _pulse.OnPong(response.Header?.Revision ?? 0, session.Home.Current?.FeatureLevel ?? 0);
+        if (_atNode.Find(id) is not { } watch) return true;
         if (response.Canceled)
         {
             var reason = WatchProtocol.GetCancelReason(response);
@@ -289,6 +270,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         else if (response.Created)
         {
             watch.HasRetriedLogin = false;
+            _pulse.OnWatchCreated();
         }
         else if (response.Events.Count == 0 || watch.TryAdd(response, buffers))
         {
@@ -330,8 +312,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private void HandleEnd(Endpoint endpoint, Exception? error)
     {
         _awaited = null;
-        foreach (var watch in _byId.Values) watch.Id = 0;
-        _byId.Clear();
+        _atNode.Clear();
         _pulse.OnEnded(resumes: kind != WatchKind.Unbroken);
         if (error is ObjectDisposedException)
         {
@@ -348,7 +329,6 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
 
         _toCancel.Clear();
-        _unconfirmed.Clear();
         _toCreate.Clear();
         foreach (var watch in _watches.Where(watch => !watch.IsPaused)) _toCreate.Enqueue(watch);
     }

@@ -65,7 +65,7 @@ public static class QuorumClientHostingExtensions
 
         // This reports a wrong address or certificate at once.
         new QuorumClient(options).Dispose();
-        var added = new AddedClient(options);
+        var added = new AddedClient(options with { Home = new() });
         services.AddSingleton(added);
         services.AddSingleton(_ => new QuorumClient(added.Final));
         HostedQuorum.AddTo(services);
@@ -83,7 +83,7 @@ public static class QuorumClientHostingExtensions
             setting.Value is [_, ..] value ? value : string.Join(',', setting.GetChildren().Select(item => item.Value));
     }
 
-    /// <summary>Reads the settings now, and again for each login, so that a password can change while the program runs.</summary>
+    /// <summary>Reads the settings now, and again later, so that the endpoints and the password can change.</summary>
     private static QuorumClientOptions Follow(Func<QuorumClientOptions> read)
     {
         return read() with { ReadAgain = TryRead };

@@ -41,6 +41,8 @@ internal sealed class ServedNode : IAsyncDisposable
 
     public async Task ServeAsync(LimitOptions? limits = null) => _server = await ServerRig.StartAsync(Node, Address, limits);
 
+    public Task DrainAsync() => _server!.DrainAsync(CancellationToken.None);
+
     public async Task StopServingAsync()
     {
         if (_server is not null) await _server.DisposeAsync();

@@ -17,6 +17,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
     private readonly OutputOption _output = new(defaultFormat);
 
     // Shared by all clients of a command, so that the password is prompted for only once.
+    private readonly HomeCluster _home = new();
     private Login? _login;
 
     public void AddTo(Command command)
@@ -49,7 +50,7 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 
     /// <summary>Creates a client whose total timeout overrides <c>--timeout</c>.</summary>
     public EtcdClient Connect(ParseResult parsed, TimeSpan timeout) =>
-        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _endpoints.LoadTls(parsed))
+        new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _endpoints.LoadTls(parsed), _home)
         {
             WaitsForListener = parsed.GetValue(_timeout) is not null,
         };

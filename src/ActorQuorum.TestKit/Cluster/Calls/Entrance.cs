@@ -53,7 +53,7 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
     public QuorumClient Connect(
         ClientLink link, Func<SimulatedProcess> process, QuorumClientOptions? options = null,
         Func<IStoreGateway, IStoreGateway>? decorate = null) =>
-        new(options ?? Options, (address, tokens) => new SimulatedChannel(this, link, process, address, tokens), decorate);
+        new(options ?? Options, (address, tokens, marks) => new SimulatedChannel(this, link, process, address, tokens, marks), decorate);
 
     /// <summary>Returns the node for a client's connection with this number, or null if the address refuses it.</summary>
     public SimulatedNode? Dial(string address, uint number)

@@ -10,7 +10,8 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 
 /// <summary>Replaces HTTP/2 in a client. Its calls end with the statuses that Grpc.Net.Client gives.</summary>
 internal sealed class SimulatedChannel(
-    Entrance entrance, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens) : CallInvoker, IChannel
+    Entrance entrance, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens, MarkSource marks)
+    : CallInvoker, IChannel
 {
     /// <summary>A message arrives whole, so no headers come before it.</summary>
     private static readonly Task<Metadata> s_noHeaders = new TaskCompletionSource<Metadata>().Task;
@@ -48,6 +49,7 @@ internal sealed class SimulatedChannel(
 
         Metadata headers = [.. WatchProtocol.RequireLeader];
         if (renewal.Token is not null) headers.Add("authorization", renewal.Token);
+        if (renewal.Cluster is { } cluster) headers.Add(ClusterMark.Header, cluster.ToString());
         call.Open(entrance.GetServer(node), EtcdMethods.LeaseKeepAlive.FullName, headers, onBroken: static () => { });
         call.Send(requests => requests.Add(new LeaseKeepAliveRequest { ID = renewal.Id }.ToByteArray()));
         call.Send(requests => requests.End());
@@ -94,6 +96,7 @@ internal sealed class SimulatedChannel(
     {
         try
         {
+            if (headers.Get(ClusterMark.Header) is null && marks() is { } mark) headers.Add(ClusterMark.Header, mark);
             var isProbe = headers.Get(IChannel.ProbeHeader) is not null;
             var token = tokens is null ? null : await tokens(method, isProbe, CancellationToken.None).AnyContext();
             if (token is not null) headers.Add("authorization", token);

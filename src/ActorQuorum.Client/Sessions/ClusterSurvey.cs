@@ -1,0 +1,194 @@
+using System.Diagnostics;
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using Grpc.Core;
+
+namespace ActorQuorum.Client.Sessions;
+
+/// <summary>
+/// Asks all endpoints of a session for their cluster, and gives the answers to the <see cref="HomeCluster"/>. It does so before the first
+/// call, when another cluster has answered, and now and then while the session is in use.
+/// </summary>
+internal sealed class ClusterSurvey(Session session, HomeCluster home)
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_timeoutForStreams = TimeSpan.FromSeconds(6);
+    private static readonly TimeSpan s_loginTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_trialPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_periodWithStranger = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_periodInDoubt = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_period = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+    private volatile Task _running = Task.CompletedTask;
+    private long _endedAt = Scheduler.Time.GetTimestamp();
+    private long _refusedAt;
+    private volatile string _seen = "";
+    private volatile string? _obstacle;
+
+    /// <summary>
+    /// Whether a call must wait for <see cref="AdmitAsync"/>. Nodes that tell no founding check no mark either, and a single endpoint
+    /// gets no probe that would show its cluster.
+    /// </summary>
+    public bool MustAsk =>
+        (home.Current is not { } cluster || (cluster.Mark.Founding == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
+        && !WasRefused;
+
+    /// <summary>Some servers and proxies refuse the list of members, at least before a login.</summary>
+    private bool WasRefused => Volatile.Read(ref _refusedAt) != 0 && Scheduler.Time.GetElapsedTime(_refusedAt) < s_periodInDoubt;
+
+    public Endpoint Attach(Endpoint endpoint)
+    {
+        endpoint.Home = home;
+        endpoint.OnStranger = OnStranger;
+        return endpoint;
+    }
+
+    /// <summary>Checks that an endpoint serves the client's cluster, and first chooses that cluster if necessary.</summary>
+    /// <exception cref="CallFailedException">The endpoint must not get the call.</exception>
+    public async Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
+    {
+        if (rules.Repetition == Repetition.Stream) rules = rules with { Deadline = Deadline.After(s_timeoutForStreams) };
+        if (await TryAskAsync(endpoint, rules, cancellationToken).AnyContext() is not { } answer) return;
+        if (home.Current is null)
+        {
+            // A cluster with few members does not explain the other addresses, so they get more time.
+            var patience = 2 * answer.Members.Length > session.Endpoints.Count ? s_timeout / 2 : s_timeout;
+            var timeout = TimeSpan.FromTicks(Math.Min(patience.Ticks, rules.Deadline.Remaining.Ticks / 3));
+            await Start(answer, timeout).WaitAsync(cancellationToken).AnyContext();
+        }
+
+        if (home.Current?.Mark.Fits(answer.Mark) != true) throw endpoint.TranslateException(Endpoint.OtherCluster());
+    }
+
+    public void OnAnswered()
+    {
+        if (home.Current is { } cluster) StartAfter(cluster.HasMostOf(session.Endpoints.Count) ? s_period : s_periodInDoubt);
+    }
+
+    /// <summary>Called when a node of another cluster has answered. Returns the text for the error.</summary>
+    public string OnStranger()
+    {
+        if (home.Current is not { } cluster)
+            return $"the endpoints belong to different clusters ({_seen}). Remove the wrong ones, or stop their nodes";
+        StartAfter(cluster.Mark.Founding == 0 ? s_trialPause : s_periodWithStranger);
+        return $"this node belongs to another cluster{_obstacle}, and the client stays with cluster {cluster.Mark}. "
+            + "If that one is gone for good, restart the client";
+    }
+
+    public void OnEndpointsChanged()
+    {
+        if (home.Current is not null) StartAfter(TimeSpan.Zero);
+    }
+
+    private static async Task<SeenCluster?> AskAsync(Endpoint endpoint, TimeSpan timeout)
+    {
+        try
+        {
+            return SeenCluster.From(endpoint.Address, await endpoint.CallAsync(Endpoint.AskForCluster, timeout).AnyContext());
+        }
+        catch (Exception e) when (e is CallFailedException or ObjectDisposedException)
+        {
+            return null;
+        }
+    }
+
+    private async Task<SeenCluster?> TryAskAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var question = new CallRules(Repetition.Harmless, rules.Deadline, Supervision.Copies);
+            var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.AskForCluster, question);
+            return SeenCluster.From(endpoint.Address, await attempt.RunAsync(cancellationToken).AnyContext());
+        }
+        catch (CallFailedException e) when (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint || e.LacksMethod)
+        {
+            Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
+            return null;
+        }
+        catch (CallFailedException e) when (e.MayHaveEffect && rules.Repetition is Repetition.Numbered or Repetition.AfterNoEffect)
+        {
+            throw new CallFailedException(CallFailure.NotSent, e.Message, e.InnerException) { Address = e.Address };
+        }
+    }
+
+    private void StartAfter(TimeSpan period)
+    {
+        if (_running.IsCompleted && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _endedAt)) >= period) _ = Start(first: null, s_timeout);
+    }
+
+    private Task Start(SeenCluster? first, TimeSpan timeout)
+    {
+        lock (_gate)
+        {
+            if (_running.IsCompleted) _running = Scheduler.Run(() => RunAsync(first, timeout));
+            return _running;
+        }
+    }
+
+    private async Task RunAsync(SeenCluster? first, TimeSpan timeout)
+    {
+        Activity.Current = null;
+        await SurveyAsync(first, timeout).AnyContext();
+        while (home.IsTryingSuccessor)
+        {
+            await Task.Delay(s_trialPause, Scheduler.Time).AnyContext();
+
+            // A new connection can reach another node behind the same address.
+            foreach (var endpoint in session.Endpoints.Where(endpoint => !endpoint.Link.Channel.IsOpening))
+                endpoint.Link.Channel.Reconnect();
+            await SurveyAsync(first: null, timeout).AnyContext();
+        }
+
+        Volatile.Write(ref _endedAt, Scheduler.Time.GetTimestamp());
+    }
+
+    private async Task SurveyAsync(SeenCluster? first, TimeSpan timeout)
+    {
+        var stay = home.Stay;
+        var endpoints = session.Endpoints;
+        List<SeenCluster> answers = first is null ? [] : [first];
+        var open = endpoints.Where(next => next.Address != first?.Addresses[0]).Select(next => AskAsync(next, timeout)).ToList();
+        while (open.Count > 0 && !IsChoiceClear(answers, endpoints.Count))
+        {
+            var asked = await Task.WhenAny(open).AnyContext();
+            open.Remove(asked);
+            if (await asked.AnyContext() is { } answer) answers.Add(answer);
+        }
+
+        if (stay.HasEnded) return;
+        var seen = SeenCluster.Group(answers);
+        _seen = string.Join(" and ", seen);
+        if (home.OnSurveyed(seen, [.. endpoints.Select(endpoint => endpoint.Address)]) is not { } successor) return;
+        _obstacle = home.HasLogin
+            ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Mark).AnyContext()
+            : null;
+        if (_obstacle is null) home.MoveTo(successor, stay);
+    }
+
+    /// <summary>Calls wait until the client has a whole mark, and a node that hangs must not delay them.</summary>
+    private bool IsChoiceClear(List<SeenCluster> answers, int addresses) =>
+        SeenCluster.Group(answers) is [var largest, ..] && largest.HasMostOf(addresses)
+        && (home.Current is not { Mark: var mark } || (mark.Founding == 0 && mark != largest.Mark && mark.Fits(largest.Mark)));
+
+    /// <summary>Returns why the client cannot keep its login in the other cluster, or null.</summary>
+    private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterMark cluster)
+    {
+        try
+        {
+            var headers = new Metadata { { ClusterMark.Header, cluster.ToString() } };
+            var request = endpoint.Login?.ReadCredentials() ?? new();
+            await endpoint.CallAsync(
+                (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, options.WithHeaders(headers), request),
+                s_loginTimeout).AnyContext();
+            return null;
+        }
+        catch (Exception e) when (e is CallFailedException or ObjectDisposedException)
+        {
+            return e is CallFailedException { Status.StatusCode: StatusCode.FailedPrecondition }
+                ? ", which needs no login"
+                : ", where the login has failed";
+        }
+    }
+}

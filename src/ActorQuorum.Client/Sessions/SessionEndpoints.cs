@@ -1,0 +1,50 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Client.Sessions;
+
+/// <summary>Settings whose addresses can change while the client runs.</summary>
+/// <param name="Read">Returns the current settings, or null if they are invalid.</param>
+/// <param name="Open">Creates the endpoint for a new address.</param>
+internal sealed record EndpointSource(Func<QuorumClientOptions?> Read, Func<string, Endpoint> Open);
+
+/// <summary>Owns the endpoints of a session, and keeps them equal to its settings.</summary>
+internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSource? source, ClusterSurvey survey) : IDisposable
+{
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+    private volatile Endpoint[] _all = [.. first.Select(survey.Attach)];
+    private long _readAt = Scheduler.Time.GetTimestamp();
+    private bool _isDisposed;
+
+    public IReadOnlyList<Endpoint> All => _all;
+
+    /// <summary>Reads the settings at most once a second. An invalid list changes nothing, and calls that are under way continue.</summary>
+    public void Follow()
+    {
+        var readAt = Volatile.Read(ref _readAt);
+        if (source is null || Scheduler.Time.GetElapsedTime(readAt) < s_period) return;
+        if (Interlocked.CompareExchange(ref _readAt, Scheduler.Time.GetTimestamp(), readAt) != readAt) return;
+        var addresses = source.Read()?.Endpoints.SelectMany(EndpointAddress.Split).Select(EndpointAddress.Parse).Distinct().ToList();
+        if (addresses is null or [] || addresses.Contains(null)) return;
+        lock (_gate)
+        {
+            var old = _all;
+            if (_isDisposed || addresses.SequenceEqual(old.Select(endpoint => endpoint.Address))) return;
+            _all = [.. addresses.OfType<string>().Select(FindOrOpen)];
+            foreach (var endpoint in old.Except(_all)) endpoint.Retire();
+        }
+
+        survey.OnEndpointsChanged();
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _isDisposed = true;
+        foreach (var endpoint in _all) endpoint.Dispose();
+    }
+
+    private Endpoint FindOrOpen(string address) =>
+        Array.Find(_all, endpoint => endpoint.Address == address) ?? survey.Attach(source!.Open(address));
+}

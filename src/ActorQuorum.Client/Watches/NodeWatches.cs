@@ -1,0 +1,72 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Client.Watches;
+
+/// <summary>The watches that a <see cref="WatchStream"/> has asked for on its current connection, with their ids.</summary>
+internal sealed class NodeWatches
+{
+    /// <summary>Stands for a ping among the unconfirmed watches.</summary>
+    public const long PingId = long.MinValue;
+
+    /// <summary>The id in a report of progress for the whole stream.</summary>
+    private const long AllWatches = -1;
+
+    private readonly Dictionary<long, SharedWatch> _byId = [];
+
+    /// <summary>A node answers the requests for new watches in their order, and a refusal has no id.</summary>
+    private readonly Queue<long> _unconfirmed = new();
+    private long _lastId;
+    private long _lastConfirmedId;
+
+    public int Unconfirmed => _unconfirmed.Count;
+
+    public SharedWatch? Find(long id) => _byId.GetValueOrDefault(id);
+
+    public bool Remove(SharedWatch watch) => _byId.Remove(watch.Id);
+
+    public WatchRequest Ping()
+    {
+        _unconfirmed.Enqueue(PingId);
+        return StreamPulse.Ping;
+    }
+
+    public WatchRequest Create(SharedWatch watch)
+    {
+        watch.Id = ++_lastId;
+        _byId.Add(watch.Id, watch);
+        _unconfirmed.Enqueue(watch.Id);
+        return new()
+        {
+            CreateRequest = new()
+            {
+                WatchId = watch.Id,
+                Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
+                RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
+                StartRevision = watch.Next,
+                PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
+                Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
+                ProgressNotify = true,
+            },
+        };
+    }
+
+    /// <summary>Returns the id that a response is meant for. The stream's progress applies only to the watches that the node has.</summary>
+    public long OnResponse(WatchResponse response)
+    {
+        var id = response.Created ? _unconfirmed.Dequeue() : response.WatchId;
+        if (response.Created) _lastConfirmedId = Math.Max(_lastConfirmedId, id);
+        if (id != AllWatches || response.Canceled) return id;
+        foreach (var watch in _byId.Values.Where(watch => watch.Id <= _lastConfirmedId))
+            watch.Next = Math.Max(watch.Next, WatchProtocol.GetNextRevision(response));
+        return id;
+    }
+
+    public void Clear()
+    {
+        foreach (var watch in _byId.Values) watch.Id = 0;
+        _byId.Clear();
+        _unconfirmed.Clear();
+    }
+}

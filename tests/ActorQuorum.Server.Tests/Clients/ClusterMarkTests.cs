@@ -1,0 +1,115 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Etcd;
+using ActorQuorum.Server.Tests.Hosting;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorQuorum.Server.Tests.Clients;
+
+/// <summary>The parts that <see cref="SecondClusterTests"/> cannot reach: HTTP/2, a graceful stop and the generic host.</summary>
+public sealed class ClusterMarkTests
+{
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
+
+    [Theory]
+    [InlineData(0, 0)]
+    [InlineData(1, 0)]
+    [InlineData(0, 1)]
+    public async Task A_node_serves_only_the_calls_with_its_own_mark(ulong idError, ulong foundingError)
+    {
+        await using var served = await ServedNode.StartAsync();
+        var lease = await served.Node.Leases.GrantAsync(TimeSpan.FromHours(1)).InTime();
+        using var endpoint = new Endpoint(served.Address) { Home = new() };
+        var own = SeenCluster.From(served.Address, await endpoint.CallAsync(Endpoint.AskForCluster, s_timeout));
+        var mark = new ClusterMark(own.Mark.Id ^ idError, own.Mark.Founding ^ foundingError);
+        endpoint.Home.OnSurveyed([own with { Mark = mark }], [served.Address]);
+        var isOwn = mark == own.Mark;
+
+        using var put = endpoint.Calls.AsyncUnaryCall(EtcdMethods.Put, null, default, new PutRequest { Key = ByteString.CopyFrom(1) });
+        using var stream = endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
+        var isRenewed = false;
+        var renewal = new LeaseRenewal(lease, null, 0, s_timeout, done => isRenewed = done) { Cluster = mark };
+        await Task.Run(() => endpoint.Link.Channel.KeepAliveWithoutPool(renewal));
+
+        foreach (var call in new Task[] { put.ResponseAsync, stream.ResponseStream.MoveNext() })
+        {
+            var error = (RpcException?)await Record.ExceptionAsync(() => call.InTime());
+            (error?.Status.Detail).ShouldBe(isOwn ? null : EtcdErrors.OtherCluster);
+        }
+
+        isRenewed.ShouldBe(isOwn);
+        (await served.Store.RangeAsync(StoreRange.All)).Count.ShouldBe(isOwn ? 1 : 0);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(128)]
+    [InlineData(ulong.MaxValue)]
+    public void The_cluster_id_is_found_in_an_encoded_answer(ulong id) =>
+        AnswerHeaders.ReadClusterId(new PutResponse { Header = new() { ClusterId = id, MemberId = 7 } }.ToByteString()).ShouldBe(id);
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task A_client_with_a_login_follows_a_new_cluster_only_when_that_has_its_user()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.AddAliceAsync("own/");
+        var store = served.Connect(";User=alice;Password=a").Store;
+        await store.PutAsync("own/1", "").InTime();
+        await served.ReplaceAsync();
+        await served.ServeAsync();
+
+        var reading = store.GetAsync("own/1");
+        await Eventually.ShouldBeAsync(
+            async () => store.Gateway.Outage?.Message.Contains("which needs no login", StringComparison.Ordinal) == true, "it says why");
+        reading.IsCompleted.ShouldBeFalse();
+        await served.AddAliceAsync("own/");
+
+        (await reading.InTime()).ShouldBeNull();
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task The_settings_and_the_store_of_a_host_follow_a_new_connection_string_together()
+    {
+        await using var first = await ServedNode.StartAsync();
+        await using var second = await ServedNode.StartAsync();
+        await second.Store.PutAsync("settings/Where", "second").InTime();
+        await using var app = await Replica.StartAsync(null, builder =>
+        {
+            builder.Configuration.AddInMemoryCollection([new("ConnectionStrings:quorum", first.Connection)]);
+            builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");
+        });
+        var stay = app.Get<QuorumStore>().Gateway.Stay!;
+
+        app.Configuration["ConnectionStrings:quorum"] = second.Connection;
+
+        await Eventually.ShouldBeAsync(async () => app.Configuration["Where"] == "second", "the settings follow");
+        stay.HasEnded.ShouldBeTrue();
+        (await app.Get<QuorumStore>().GetAsync("settings/Where").InTime()).ShouldNotBeNull();
+    }
+
+    [Fact]
+    public async Task A_node_that_stops_tells_a_quiet_watch_its_revision()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var start = await served.Store.PutAsync("watched", "").InTime();
+        await using var watch = served.Connect().Store.WatchAsync(StoreRange.StartingWith("watched"), start).GetAsyncEnumerator();
+        await watch.MoveNextAsync().AsTask().InTime();
+        await served.CompactAsync();
+        await served.CompactAsync();
+
+        await served.DrainAsync();
+        await served.StopServingAsync();
+        await served.ServeAsync();
+        var next = await served.Store.PutAsync("watched", "").InTime();
+
+        await watch.MoveNextAsync().AsTask().InTime();
+        watch.Current.Revision.ShouldBe(next);
+    }
+}
