@@ -80,7 +80,9 @@ internal sealed class HomeCluster
         {
             var trial = _trial;
             _trial = null;
-            if ((_current ?? ChooseFirst(seen, addresses.Length)) is not { } home) return null;
+            var isChosen = _current is { IsBlank: false };
+            if (isChosen) seen = seen.FindAll(cluster => !cluster.IsBlank);
+            if ((isChosen ? _current : ChooseFirst(seen, addresses.Length)) is not { } home) return null;
             var now = Scheduler.Time.GetTimestamp();
             if (_strangers.Count >= MaxStrangers) _strangers.Clear();
             foreach (var cluster in seen.Where(cluster => !cluster.Mark.Fits(home.Mark))) _strangers.TryAdd(cluster.Mark, now);

@@ -64,7 +64,11 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
 
     public void OnAnswered()
     {
-        if (home.Current is { } cluster) StartAfter(cluster.HasMostOf(session.Endpoints.Count) ? s_period : s_periodInDoubt);
+        if (home.Current is not { } cluster) return;
+
+        // A new cluster raises its feature level after its first election.
+        var isNew = cluster.IsBlank || (cluster.Mark.Founding != 0 && !cluster.ReportsProgress);
+        StartAfter(isNew || !cluster.HasMostOf(session.Endpoints.Count) ? s_periodInDoubt : s_period);
     }
 
     /// <summary>Called when a node of another cluster has answered. Returns the text for the error.</summary>

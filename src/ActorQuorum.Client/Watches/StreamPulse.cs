@@ -16,9 +16,6 @@ internal sealed class StreamPulse
     /// <summary>More than pings and their answers take in one tick.</summary>
     private const int MinProgressBytes = 4 << 10;
 
-    /// <summary>Earlier releases and etcd can report progress before they have sent all events.</summary>
-    private const int MinLevelForProgress = 10;
-
     private long _askedAtRevision;
     private bool _wantsProgress;
     private int _patience = MinPatience;
@@ -63,9 +60,9 @@ internal sealed class StreamPulse
     }
 
     /// <summary>A quiet watch must keep up with the store's revision, or it could not resume after a compaction.</summary>
-    public void OnPong(long revision, uint featureLevel)
+    public void OnPong(long revision)
     {
-        _wantsProgress = featureLevel >= MinLevelForProgress && revision != _askedAtRevision;
+        _wantsProgress = revision != _askedAtRevision;
         _askedAtRevision = revision;
     }
 

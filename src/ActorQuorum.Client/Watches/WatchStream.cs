@@ -252,7 +252,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         _pulse.OnResponse(isPong: id == NodeWatches.PingId);
         if (response.Events.Count > 0) buffers.EventResponses++;
         if (response.Created && _atNode.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
-        if (id == NodeWatches.PingId) _pulse.OnPong(response.Header?.Revision ?? 0, session.Home.Current?.FeatureLevel ?? 0);
+        if (id == NodeWatches.PingId && session.Home.Current is { ReportsProgress: true }) _pulse.OnPong(response.Header.Revision);
         if (_atNode.Find(id) is not { } watch) return true;
         if (response.Canceled)
         {

@@ -54,6 +54,19 @@ public sealed class ClusterMarkTests
         AnswerHeaders.ReadClusterId(new PutResponse { Header = new() { ClusterId = id, MemberId = 7 } }.ToByteString()).ShouldBe(id);
 
     [Fact]
+    public void A_node_that_waits_for_its_founders_does_not_keep_a_client_from_a_working_cluster()
+    {
+        var blank = new SeenCluster(new(Id: 1, Founding: 0), ["a"], Members: [1, 2, 3, 4], Term: 0, FeatureLevel: 1);
+        var working = new SeenCluster(new(Id: 2, Founding: 7), ["b"], Members: [1, 2, 3], Term: 1, FeatureLevel: 10);
+        var home = new HomeCluster();
+
+        home.OnSurveyed(SeenCluster.Group([blank]), ["a", "b"]);
+        home.OnSurveyed(SeenCluster.Group([blank, working]), ["a", "b"]);
+
+        home.Current!.Mark.ShouldBe(working.Mark);
+    }
+
+    [Fact]
     [Trait("Length", "medium")]
     public async Task A_client_with_a_login_follows_a_new_cluster_only_when_that_has_its_user()
     {

@@ -119,10 +119,11 @@ internal static class MirrorCommand
                 var addresses = EndpointList.Parse(name, parsed.GetValue(_endpoints)!, error => throw new ArgumentException(error));
                 var tls = TlsClient.Read(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key), names);
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
+                var home = new HomeCluster();
                 return new(name, Open(maxAnswerBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
 
                 Session Open(int? maxAnswerBytes) =>
-                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxAnswerBytes))]);
+                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxAnswerBytes))], home: home);
             }
             catch (ArgumentException e)
             {
