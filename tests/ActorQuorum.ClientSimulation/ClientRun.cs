@@ -134,6 +134,8 @@ internal sealed class ClientRun
             var client = _entrance.Connect(program.Link, () => program.Process, ReadOptions());
             var service = new Service(context, client, new(client.Store), _excuses);
             _services.Add((program, service));
+            client.Gateway.Stay!.Ended.Register(
+                () => service.Start(async _ => service.Check(false, "ClientsStayWithTheirCluster", "it has moved to another cluster")));
             _keys.Start(service);
             _leaders.Start(service);
         });

@@ -54,9 +54,9 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
             new(Leadership, "WaitAsync(store.Leases.LeaveTimeout,", "WaitAsync(TimeSpan.FromMinutes(1),")),
         Bug("short wait ends behind a candidate that is leaving", "FreeLocksAreTaken", 6,
             new(Locks + "Candidate.cs", "CreatedAt(all.Key, CreateRevision - 1)", "CreatedAt(all.Key, CreateRevision)")),
-        Bug("client follows any cluster during an outage", "LeadersNeverOverlap", 1,
+        Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 1,
             new(Client + "Calls/HomeCluster.cs", "(isRecovery || isLarger) ? s_longOutage : null", "isRecovery ? s_longOutage : s_trial")),
-        Bug("node accepts the calls for its twin", "WritesHappenOnce", 1,
+        Bug("node accepts the calls for its twin", "WritesHappenOnce", 6,
             new("src/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.Founding != core.Founding", "wanted.Founding == 0")),
     ];
 
