@@ -30,6 +30,8 @@ x-settings: &settings
   ACTORQUORUM__CLUSTER__MEMBERS__N2__CLIENT: n2:2391
   ACTORQUORUM__CLUSTER__MEMBERS__N3__PEER: n3:7101
   ACTORQUORUM__CLUSTER__MEMBERS__N3__CLIENT: n3:2391
+  # Enable this after the first start. A member with an empty disk then always joins, and never founds a cluster.
+  # ACTORQUORUM__CLUSTER__JOIN: n1:2391,n2:2391,n3:2391
   ACTORQUORUM__PEERS__LISTEN: 0.0.0.0:7101
   ACTORQUORUM__SERVER__LISTEN: 0.0.0.0:2391
   ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__ENABLED: "true"

@@ -114,6 +114,8 @@ spec:
             - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__NAME, value: actorquorum-2 }
             - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__PEER, value: "actorquorum-2.actorquorum-members:7101" }
             - { name: ACTORQUORUM__CLUSTER__MEMBERS__2__CLIENT, value: "actorquorum-2.actorquorum-members.$(NAMESPACE).svc:2391" }
+            # Enable this after the first start. A member with an empty disk then always joins, and never founds a cluster.
+            # - { name: ACTORQUORUM__CLUSTER__JOIN, value: "actorquorum.$(NAMESPACE).svc:2391" }
             - { name: ACTORQUORUM__PEERS__LISTEN, value: "0.0.0.0:7101" }
             - { name: ACTORQUORUM__SERVER__LISTEN, value: "0.0.0.0:2391" }
             - { name: ACTORQUORUM__SERVER__MONITORING_LISTEN, value: "0.0.0.0:2381" }

@@ -22,6 +22,12 @@ internal sealed class OfflineNode
         if (numbers.ClockWarning is { } warning) Console.Error.WriteLine($"WARNING. {warning}");
     }
 
+    public static void AdviseJoin(NodeOptions options)
+    {
+        if (options.JoinAddresses.Count > 0) return;
+        Console.WriteLine("Set cluster.join to the members' client addresses on every member, so that it rejoins after losing its disk.");
+    }
+
     public void AddTo(Command command)
     {
         _configuration.AddTo(command);

@@ -28,7 +28,11 @@ internal sealed record RequestVote(
 internal sealed record RequestVoteReply(
     int Group, MemberId From, MemberId To, long Term, ulong Incarnation,
     long RequestTerm, bool IsGranted, bool IsPreVote)
-    : RaftMessage(Group, From, To, Term, Incarnation);
+    : RaftMessage(Group, From, To, Term, Incarnation)
+{
+    /// <inheritdoc cref="RaftCore.IsCopy"/>
+    public bool IsCopy { get; init; }
+}
 
 /// <summary>Replicates zero or more consecutive entries that follow <paramref name="PreviousIndex"/> (Raft §5.3).</summary>
 internal sealed record AppendEntries(

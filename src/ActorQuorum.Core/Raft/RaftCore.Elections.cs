@@ -98,7 +98,10 @@ internal sealed partial class RaftCore
 
     private void Answer(RequestVote request, bool isGranted) =>
         Send(new RequestVoteReply(
-            _options.Group, Self, request.From, Term, _options.Incarnation, request.Term, isGranted, request.IsPreVote));
+            _options.Group, Self, request.From, Term, _options.Incarnation, request.Term, isGranted, request.IsPreVote)
+        {
+            IsCopy = IsCopy,
+        });
 
     private void OnRequestVoteReply(RequestVoteReply reply)
     {
@@ -117,6 +120,8 @@ internal sealed partial class RaftCore
         // Count a reply only if it comes from the data directory recorded in the log. Otherwise a wiped member could vote twice.
         if (reply.Incarnation != _memberships.Latest.GetIncarnation(reply.From)) return;
         _votes[reply.From] = reply.IsGranted;
+        if (reply.IsCopy) _copies.Add(reply.From);
+        else _copies.Remove(reply.From);
         CountVotes();
     }
 
@@ -134,7 +139,7 @@ internal sealed partial class RaftCore
 
     private void CountVotes()
     {
-        if (HasWon())
+        if (HasWon() && !DependsOnCopy())
         {
             if (Role == Role.PreCandidate) Campaign(RoleCause.PreVotesWon, isTransfer: false);
             else BecomeLeader();

@@ -27,8 +27,10 @@ internal sealed partial class RaftCore
     public ImmutableArray<MemberId> UnknownFounders =>
         CanVote || IsFoundingOver ? [] : [.. _options.Members.Where(id => id != Self && !_introductions.ContainsKey(id))];
 
-    /// <summary>Whether this node has heard from a leader with different founders. This data directory cannot join that cluster.</summary>
-    public bool IsFoundedElsewhere { get; private set; }
+    /// <summary>Whether this data directory has founded the cluster, and the members are still the founders.</summary>
+    public bool IsAsFounded =>
+        CanVote && FoundingView.Contains(new(Self, _options.Incarnation)) && Membership.Members.Length == FoundingView.Length
+        && FoundingView.All(founder => IsMember(founder.Id));
 
     private ImmutableArray<Voter> FoundingView => _state.Founding;
 
@@ -75,6 +77,7 @@ internal sealed partial class RaftCore
             if (!IsKnown(introduction.From)) return;
             if (introduction.Phase != FoundingPhase.Proven) Send(IntroductionTo(introduction.From));
             else if (_memberships.Latest.Find(introduction.From) is not { Incarnation: 0 }) return;
+            if (IsFromOtherAddress(introduction)) return;
             Bind(introduction.From, introduction.Incarnation, introduction.Contact);
             return;
         }
@@ -100,12 +103,29 @@ internal sealed partial class RaftCore
     /// after losing its disk, even if the original cluster has grown since. The two logs may then hold different entries with the same
     /// index and term, so the node must ignore the original cluster's leader.
     /// </summary>
-    private bool HasOtherFounders(ulong founding)
+    private bool HasOtherFounders(ulong founding) => CanVote && founding != 0 && Fingerprint != 0 && founding != Fingerprint;
+
+    /// <summary>
+    /// Whether a message shows that another cluster has the same id. A request for a vote names no founders. But a removed member's log
+    /// is never ahead of the leader's, and nobody has entries before the only founder has.
+    /// </summary>
+    public bool IsFromOtherCluster(RaftMessage message) => message switch
     {
-        if (!CanVote || founding == 0 || Fingerprint == 0 || founding == Fingerprint) return false;
-        IsFoundedElsewhere = true;
-        return true;
-    }
+        Heartbeat heartbeat => HasOtherFounders(heartbeat.Founding),
+        RequestVote request => !IsKnown(request.From)
+            && (Role == Role.Leader || (FoundingView.Length == 1 && _log.LastIndex == 0))
+            && _log.IsUpToDate(request.LastLogIndex - 1, request.LastLogTerm),
+        _ => false,
+    };
+
+    /// <summary>
+    /// Whether the sender reports another address than the member's, and has not answered at the member's. It can be a node of another
+    /// cluster with the same names. Binding it would take the vote from the real member.
+    /// </summary>
+    private bool IsFromOtherAddress(Introduction introduction) =>
+        _memberships.Latest.Find(introduction.From) is { Incarnation: > 0, Contact.PeerAddress: { Length: > 0 } stored }
+        && introduction.Contact?.PeerAddress != stored
+        && FindProgress(introduction.From)?.Incarnation != introduction.Incarnation;
 
     /// <summary>Whether the node is a member, or a founding member that may have to learn that it was removed.</summary>
     private bool IsKnown(MemberId id)

@@ -36,6 +36,7 @@ internal sealed partial class RaftCore
             OnElectionDeadline();
         }
 
+        ConfirmCopy();
         if ((!CanVote || IsUnbound) && _now >= _introductionDeadline) Introduce();
     }
 

@@ -15,12 +15,18 @@ internal sealed partial class RaftCore
     /// </summary>
     private const int ReplacementTimeouts = 4;
 
+    /// <summary>The voters whose last answer to this candidate came from a copy.</summary>
+    private readonly SortedSet<MemberId> _copies = [];
+
     private bool _hasLostEntries;
     private TimeSpan? _outdatedSince;
     private long _checkedTerm;
 
     /// <summary>Whether this member can be a <see cref="ReadWitness"/>. An old copy of a data directory may have an old term.</summary>
     public bool CanWitness => _checkedTerm == Term && CanVote && Trouble == MemberTrouble.None;
+
+    /// <summary>Whether the member runs on a copy of its data directory, and has not caught up with a leader since.</summary>
+    public bool IsCopy { get; private set; }
 
     public MemberTrouble Trouble =>
         _hasLostEntries ? MemberTrouble.LostEntries
@@ -44,6 +50,29 @@ internal sealed partial class RaftCore
     private bool IsIgnoredByLeader => KnownIncarnation > _options.Incarnation && Role == Role.Follower && HasActiveLeader;
 
     private bool IsDiskHung => _persistSequence > _durableSequence && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts;
+
+    /// <summary>
+    /// Whether the votes are a majority only with a copy. An absent voter may then be the only one with an acknowledged entry. A majority
+    /// of copies can elect, because that is a cluster that has moved.
+    /// </summary>
+    private bool DependsOnCopy()
+    {
+        if (!IsCopy && _copies.Count == 0) return false;
+        var members = _memberships.Latest;
+        return !members.IsQuorum(id => HasGranted(id) && !RunsOnCopy(id))
+            && !members.IsQuorum(id => HasGranted(id) && RunsOnCopy(id))
+            && !OtherVoters().All(HasGranted);
+
+        bool HasGranted(MemberId id) => _votes.GetValueOrDefault(id);
+        bool RunsOnCopy(MemberId id) => id == Self ? IsCopy : _copies.Contains(id);
+    }
+
+    /// <summary>A committed entry of this term follows those of all earlier terms. <see cref="CheckDirectory"/> covers this term.</summary>
+    private void ConfirmCopy()
+    {
+        if (IsCopy && (Role == Role.Leader || CanWitness) && !Leader.IsNone && HasCommittedInTerm && CommitIndex <= _log.DurableIndex)
+            IsCopy = false;
+    }
 
     /// <summary>
     /// Compares the data directory with what the leader knows of it. The commit index in a heartbeat never exceeds what this member

@@ -39,6 +39,7 @@ internal sealed partial class RaftCore
         _catchUp = new(options.CatchUpRateBytes);
         _log = new(durable.Entries, durable.Base);
         _state = durable.State;
+        IsCopy = options.IsCopy;
         _now = _lastTick = now;
         _memberships = new(_state.Founding.IsEmpty ? Membership.Unbound(options.Members) : new(_state.Founding));
         _seedIndex = durable.Snapshot.IsSeed ? durable.Snapshot.Index : 0;

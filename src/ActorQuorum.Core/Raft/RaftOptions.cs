@@ -20,6 +20,9 @@ internal sealed record RaftOptions
     /// </summary>
     public bool IsJoining { get; init; }
 
+    /// <summary>Whether the data directory is a copy, which may lack entries that this member has acknowledged.</summary>
+    public bool IsCopy { get; init; }
+
     /// <summary>This member's name and addresses, which it sends to the leader.</summary>
     public MemberContact Contact { get; init; } = MemberContact.Unknown;
 

@@ -88,7 +88,10 @@ internal sealed partial class VotingCore
         peer.SentAt = _now;
         _effects.Messages.Add(new Beat(
             Self.Id, peer.Id, ++_sequence, StampedNow, peer.EchoStamp, claim.Epoch, claim.Master, claim.ClaimState, AnnouncedStamp, _vote,
-            _options.Metric, _counter, AnnouncedJoining, _openSince, _participation, _contactsHash + Self.Id.Value));
+            _options.Metric, _counter, AnnouncedJoining, _openSince, _participation, _contactsHash + Self.Id.Value)
+        {
+            LostAfter = _options.LostAfter,
+        });
     }
 
     /// <summary>The current time, but never zero, because zero means "none" in a message.</summary>

@@ -60,7 +60,7 @@ internal sealed partial class VotingCore
         if (!IsPlausible(goodbye.Counter) || _departed.ContainsKey(goodbye.From) || !_peers.TryGetValue(goodbye.From, out var peer)) return;
 
         // Keep counting the member toward majorities until its promise to follow its master expires. That master's lease may rely on it.
-        RecordDeparture(new(peer.Member, _now, goodbye.IsFree || WasFollowingThisMaster(goodbye) ? _now : _now + _options.LostAfter));
+        RecordDeparture(new(peer.Member, _now, goodbye.IsFree || WasFollowingThisMaster(goodbye) ? _now : _now + PromisedTime));
         if (peer.Id == _holder) _isReleased = true;
         _seenCounter = Math.Max(_seenCounter, goodbye.Counter);
         _isDirty = true;

@@ -29,7 +29,13 @@ internal sealed partial class VotingCore
     /// Whether this node has promised not to follow another master. Accepting an epoch binds the node until the epoch's owner resigns
     /// or has been silent for <see cref="VotingOptions.LostAfter"/>. This promise keeps two masters from acting at the same time.
     /// </summary>
-    private bool IsBound => !_holder.IsNone && _holder != Self.Id && !_isReleased && _now - _holderHeardAt < _options.LostAfter;
+    private bool IsBound => !_holder.IsNone && _holder != Self.Id && !_isReleased && _now - _holderHeardAt < PromisedTime;
+
+    /// <summary>A master with a longer setting than this node's also acts for longer.</summary>
+    private TimeSpan PromisedTime =>
+        _peers.TryGetValue(_holder, out var master) && master.Last is { } beat && beat.LostAfter > _options.LostAfter
+            ? beat.LostAfter
+            : _options.LostAfter;
 
     private bool IsActingNow => !_actingEpoch.IsNone;
 

@@ -58,6 +58,12 @@ internal sealed record Beat(
     long Counter, FormationId Joining, long OpenSince, Participation Participation, ulong ContactsHash)
     : VotingMessage(From, To)
 {
+    /// <summary>The value of a beat that states none. It is a part of the wire format.</summary>
+    public static readonly TimeSpan UsualLostAfter = TimeSpan.FromMilliseconds(800);
+
+    /// <summary>The sender's <see cref="VotingOptions.LostAfter"/>. A master relies on its followers to wait this long.</summary>
+    public TimeSpan LostAfter { get; init; } = UsualLostAfter;
+
     public bool HasSameContentAs(Beat? earlier) =>
         earlier is not null
         && this with { Sequence = 0, SentAt = default, EchoedAt = default }

@@ -32,6 +32,9 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     /// </summary>
     public bool IsReset { get; init; }
 
+    /// <summary>Whether a restore, <c>recover</c> or <c>solo</c> of this node has created its cluster.</summary>
+    public bool IsRebuilt => ClusterId != ConfiguredClusterId;
+
     private const int MaxFileBytes = 4096;
     private const int Format = 1;
     private const int EraFormat = 2;

@@ -41,6 +41,12 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>Whether the directory was reset. A reset node never bootstraps a new cluster.</summary>
     public bool IsReset { get; private init; }
 
+    /// <inheritdoc cref="IdentityFile.IsRebuilt"/>
+    public bool IsRebuilt => _directory is { Identity.IsRebuilt: true };
+
+    /// <summary>Null for an in-memory node.</summary>
+    public ClaimNote? Claim { get; private init; }
+
     public ILogStore Log { get; }
 
     /// <summary>The snapshot files. Null for an in-memory node, which takes a snapshot only when a follower needs one.</summary>
@@ -85,6 +91,7 @@ internal sealed class LiveStorage : IDisposable
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
         try
         {
+            new ClaimNote(files, directory).ThrowIfFound();
             progress?.IsReading = true;
             var storage = Open(files, directory, options.Log, machine, progress: progress);
             progress?.IsReading = false;
@@ -132,8 +139,8 @@ internal sealed class LiveStorage : IDisposable
             log.TakeTrimJob()?.Invoke();
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
-                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes,
                 LastProcessIndex = StoredLog.FindLastProcessIndex(log, durable.Entries, group.LastNotableIndex),
+                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes, Claim = new(files, directory),
                 LastNotableIndex = group.LastNotableIndex, Guard = new(files, directory, log), Checks = new(files, directory.Root),
             };
         }

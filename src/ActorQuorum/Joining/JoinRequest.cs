@@ -60,6 +60,19 @@ internal static class JoinRequest
             throw new IOException($"{options.Name} cannot join: {e.Message}", e);
         }
 
+        if (stored is not null && answer.Header.ClusterId != stored.ClusterId && answer.Header.ClusterId != previousJoin?.ClusterId)
+        {
+            var mismatch = $"its data directory {options.DataDirectory} "
+                + $"belongs to cluster {stored.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}.";
+            if (refusesFounder || await IsReplacedAsync(options, stored, tls, cancellationToken).ConfigureAwait(false))
+            {
+                throw new IOException($"{options.Name} cannot join: {mismatch} "
+                    + "To join that cluster, move the directory away. Otherwise start the node without --join and cluster.join.");
+            }
+
+            return prepared with { Warnings = [.. options.Warnings, $"ignores cluster.join: {mismatch}"] };
+        }
+
         if (answer.FeatureLevel > FeatureLevel.Current)
         {
             throw new IOException(
@@ -67,16 +80,7 @@ internal static class JoinRequest
                 + $"but this release supports only level {FeatureLevel.Current}. Install the release that the members run.");
         }
 
-        if (stored is not null)
-        {
-            return answer.Header.ClusterId == stored.ClusterId || answer.Header.ClusterId == previousJoin?.ClusterId
-                ? prepared
-                : throw new IOException(
-                    $"{options.Name} cannot join: its data directory {options.DataDirectory} "
-                    + $"belongs to cluster {stored.ClusterId:x}, but {endpoints} belongs to {answer.Header.ClusterId:x}. "
-                    + "Start it without --join and cluster.join, or give it its own data directory.");
-        }
-
+        if (stored is not null) return prepared;
         try
         {
             MemberInfo[] members = [.. answer.Members.Select(ToMemberInfo)];
@@ -89,28 +93,32 @@ internal static class JoinRequest
     }
 
     /// <summary>For a first join, a quorum confirms the list.</summary>
+    public static Task<MemberListResponse> ListMembersAsync(
+        NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken) =>
+        ListMembersAsync(options, tls, needsQuorum: isFirst, triesOnce: !isFirst, cancellationToken);
+
     public static async Task<MemberListResponse> ListMembersAsync(
-        NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken)
+        NodeOptions options, TlsClient? tls, bool needsQuorum, bool triesOnce, CancellationToken cancellationToken)
     {
         var usesOwn = tls is null && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
 
         // The last attempt uses TLS only for https:// addresses, because the cluster may not have TLS yet.
         var clients = (usesOwn ? OwnCertificates.GetAuthorities(options) : [])
             .Select(TlsClient? (authority) => OwnCertificates.CreateClient(options, authority)).Append(tls);
-        var request = new MemberListRequest { Linearizable = isFirst }.ToByteString();
+        var request = new MemberListRequest { Linearizable = needsQuorum }.ToByteString();
         CallFailedException? firstFailure = null;
         foreach (var client in clients)
         {
             using var group = new Session(
                 [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, OwnCertificates.Names))])
             {
-                TriesOnce = !isFirst,
+                TriesOnce = triesOnce,
             };
             try
             {
                 var answer = await group.CallAsync(
                     (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("Cluster", "MemberList"), null, call, request),
-                    CallRules.Read(isFirst ? Timeout : RejoinTimeout), cancellationToken).ConfigureAwait(false);
+                    CallRules.Read(triesOnce ? RejoinTimeout : Timeout), cancellationToken).ConfigureAwait(false);
                 return MemberListResponse.Parser.ParseFrom(answer);
             }
             catch (CallFailedException e) when (e.IsTlsError)
@@ -120,6 +128,17 @@ internal static class JoinRequest
         }
 
         throw firstFailure!;
+    }
+
+    /// <summary>
+    /// Whether another cluster has taken the place of this node's. A stale member or a stranger at one address must not prevent a start.
+    /// </summary>
+    private static async Task<bool> IsReplacedAsync(
+        NodeOptions options, IdentityFile stored, TlsClient? tls, CancellationToken cancellationToken)
+    {
+        var clusters = await ServingCluster.FindAsync(options, options.JoinAddresses, tls, cancellationToken).ConfigureAwait(false);
+        if (clusters.Any(cluster => cluster.Id == stored.ClusterId)) return false;
+        return !stored.IsRebuilt && clusters.Any(cluster => cluster.IsRebuilt || cluster.HasMember(stored.Member));
     }
 
     private static MemberInfo ToMemberInfo(Member member) => new(

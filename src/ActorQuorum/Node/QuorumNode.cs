@@ -60,6 +60,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     /// <summary>The current instance. A restart replaces it.</summary>
     internal Replica Replica => _instance.Actors.Replica;
 
+    /// <inheritdoc cref="Replica"/>
+    internal RaftActors Actors => _instance.Actors;
+
     /// <inheritdoc cref="StartWatch.Replayed"/>
     internal Task Replayed { get; private set; } = Task.CompletedTask;
 

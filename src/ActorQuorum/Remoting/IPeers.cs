@@ -52,6 +52,12 @@ internal sealed record FromPeer(MemberId From, PeerMessage Message) : IFromWire
     public int SizeBytes { get; init; }
 }
 
+/// <summary>A refused heartbeat or request for a vote. It shows that the sender's cluster expects a member at this address.</summary>
+internal sealed record FromStranger(MessageHeader Header, RaftMessage Message) : IFromWire
+{
+    public int SizeBytes { get; init; }
+}
+
 /// <summary>The connection to a member was lost: unanswered messages may not have arrived.</summary>
 internal sealed record PeerLost(MemberId Peer);
 

@@ -41,7 +41,7 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
     /// <param name="kind">The manifest.</param>
     /// <param name="bytes">The header and the message.</param>
     /// <param name="isBorrowed">Whether the bytes come from a lane, and so may change after this call.</param>
-    /// <returns>The message for the receiving actor, or <see cref="RefusedMessage"/> if a check failed.</returns>
+    /// <returns>The message for the receiving actor, or else <see cref="FromStranger"/> or <see cref="RefusedMessage"/>.</returns>
     public object Receive(string kind, ReadOnlyMemory<byte> bytes, bool isBorrowed = false)
     {
         MemoryBudget.RecordMessage(bytes.Length);
@@ -58,6 +58,12 @@ internal sealed class InboundPeers(ExtendedActorSystem system) : IExtension
                     traffic?.RecordPath(isOnLane: isBorrowed);
                     var message = isBorrowed ? MessageEncoding.DecodeCopy(kind, header, body) : MessageEncoding.Decode(kind, header, body);
                     return message is Greeting ? RefusedMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
+                }
+
+                if (kind is "HB" or "RV" && peers.IsStranger(header) && MessageEncoding.Decode(kind, header, body) is Consensus(var claim))
+                {
+                    Interlocked.Increment(ref _refused);
+                    return new FromStranger(header, claim) { SizeBytes = bytes.Length };
                 }
             }
             catch (MalformedMessageException e)

@@ -57,7 +57,7 @@ internal static class PeerGate
             return new(RefusalKind.Cluster,
                 $"{NameOf(self)} belongs to cluster {self.ClusterId:x}, but {NameOf(header)} belongs to cluster {header.ClusterId:x}. "
                 + "Compare cluster.id, the members' names and addresses, and the data directories. "
-                + "If a new member was first started without --join, delete its data directory, and start it with --join "
+                + "A member that was added, or whose cluster was restored, needs cluster.join or --join when its directory is empty "
                 + "(`aq etcd`: with --initial-cluster-state existing).");
         }
 

@@ -36,6 +36,10 @@ internal sealed partial class RemotePeers
         return true;
     }
 
+    /// <summary>Whether the sender of a refused message has named itself, and is no member of this Raft cluster.</summary>
+    public bool IsStranger(in MessageHeader header) =>
+        !_options.IsVoting && header.Contact is not null && (header.ClusterId != _options.ClusterId || !_peers.ContainsKey(header.From));
+
     /// <summary>Logs why a message was refused, at most once per sender and reason in each warning period.</summary>
     public void LogRefusal(in MessageHeader header, PeerRefusal refusal)
     {

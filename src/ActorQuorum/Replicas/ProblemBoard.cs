@@ -49,6 +49,15 @@ internal enum ProblemKind
     /// <summary>The last automatic backup has failed, or the newest one is too old.</summary>
     BackupOverdue = 26,
 
+    /// <summary>Another cluster counts the node as its member.</summary>
+    OtherCluster = 30,
+
+    /// <summary>A former member was restored or recovered too, and serves a cluster of its own.</summary>
+    RecoveredTwice = 31,
+
+    /// <summary>The data directory is a copy, and the node has not caught up with a leader yet.</summary>
+    CopiedDirectory = 32,
+
     /// <summary>The cluster refuses puts. The probes have the NOSPACE alarm for this, so it fails none of them.</summary>
     NoSpace = 40,
 

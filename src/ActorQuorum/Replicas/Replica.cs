@@ -102,6 +102,9 @@ internal sealed class Replica(
     /// <summary>Restarts the node from its data directory. Null if it cannot do that.</summary>
     public Action? Reload { get; init; }
 
+    /// <summary>Set if the node has started on a copy of its data directory.</summary>
+    public OriginStamp? Copy { get; init; }
+
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
     /// <summary>Returns the total time for which the garbage collector has paused the process. Zero in the simulator.</summary>
@@ -139,6 +142,7 @@ internal sealed class Replica(
         Incarnation = storage.Incarnation,
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
+        IsCopy = Copy is not null,
         Contact = ToContact(identity.Self),
         Contacts = identity.IsJoining ? [] : [.. identity.Members.Select(member => new Newcomer(member.Id, ToContact(member)))],
         Heartbeat = options.Election.Heartbeat,

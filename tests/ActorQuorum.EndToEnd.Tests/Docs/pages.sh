@@ -4,7 +4,9 @@
 
 write_n4_conf() {
   echo 'actorquorum { node.name = n4, cluster { id = local, members.n4 { peer = "127.0.0.1:7104", client = "127.0.0.1:2394" } } }' >n4.conf
+  add_join n4.conf
 }
+add_join() { echo 'actorquorum.cluster.join = ["127.0.0.1:2391", "127.0.0.1:2392", "127.0.0.1:2393"]' >>"$1"; }
 add_printed_tls_settings() { sed -n '/{$/,/^}/p' step.log >>cluster.conf; }
 can_write() { etcdctl --endpoints 127.0.0.1:2391 --command-timeout 1s put probe 1; }
 # With the default timeout, a short stall on a busy machine causes an election.
@@ -146,7 +148,10 @@ case $page in
     one_node
     start 'aq run' n4 'follows|is the leader'
     eventually has_no_learner
-    run 'member remove' ;;
+    run 'member remove'
+    stop n1 n4
+    rm -r data/n4
+    (timeout 60 aq run -c n4.conf || true) |& grep 'n4 cannot join' || fail 'n4 starts without its cluster' ;;
   docs/operate/members.md#move)
     sed -i -E 's/127.0.0.1:(710|239)([123])/10.0.0.\2:\11/g' cluster.conf
     echo 'actorquorum.election.timeout = 1s' >>cluster.conf
@@ -193,13 +198,17 @@ case $page in
     nodes n2
     before 'snapshot restore'
     stop n2
-    cp config/cluster.conf .
+    cat config/cluster.conf hocon-2 >cluster.conf
     start 'aq run' n1 '→ Leader'
     stop n1
     rm -r data
     run --all-members 'Its members are: n1, n2, n3'
     for name in n2 n3; do aq snapshot restore backup.snap -c $name.conf --all-members; done
-    nodes n1 n2 n3 ;;
+    nodes n1 n2 n3
+    stop n3
+    rm -r data/n3
+    when_ready can_write
+    nodes n3 ;;
   docs/operate/recovery.md#replace)
     write_n4_conf
     steady_leader cluster.conf n4.conf
@@ -217,6 +226,7 @@ case $page in
     when_settled aq member remove n4
     start n4.conf n4 'follows|is the leader'
     stop n1 n2 n4
+    add_join cluster.conf
     confirm 'aq recover'
     start 'aq recover' n1 'serving clients'
     when_ready can_write

@@ -45,7 +45,10 @@ internal static class BallotGenerators
              select new Beat(
                  Header.From, Header.To, n[0], new TimeSpan(n[1]), new TimeSpan(n[2]), epoch,
                  new MemberId(ids[0]), claimState, new RosterStamp(n[3], n[4]),
-                 new MemberId(ids[1]), metric, n[5], new FormationId(n[6], ids[2]), since, participation, ids[3])),
+                 new MemberId(ids[1]), metric, n[5], new FormationId(n[6], ids[2]), since, participation, ids[3])
+             {
+                 LostAfter = n[7] % 2 == 0 ? Beat.UsualLostAfter : new TimeSpan(n[7]),
+             }),
         Wrap(from n in Number.ListOf(4) from epoch in Epoch from claimState in Gen.Elements(Enum.GetValues<ClaimState>())
              from members in Member.ListOf()
              from before in Raw.ListOf()

@@ -43,7 +43,7 @@ internal static class MessageGenerators
         Raft(from h in Head from a in Number from b in Number from p in Flag from t in Flag
              select new RequestVote(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, b, p, t)),
         Raft(from h in Head from a in Number from g in Flag from p in Flag
-             select new RequestVoteReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, g, p)),
+             select new RequestVoteReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, g, p) { IsCopy = a % 2 == 1 }),
         Raft(Appends),
         Raft(from h in Head from s in Flag from a in Number from b in Number from c in Number from p in Flag from n in Number
              select new AppendEntriesReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, s, a, b, c, p) { Session = n }),

@@ -28,7 +28,7 @@ internal static class MemberCommand
         return WithChangeAction(
             new(
                 "add",
-                "Adds members. They become voters once all of them have caught up. Start each one afterwards with `aq run --join`.",
+                "Adds members. They become voters once all of them have caught up. Start each one afterwards with cluster.join set.",
                 "aq member add n4=127.0.0.1:7104,127.0.0.1:2394",
                 "aq member add n4=127.0.0.1:7104,127.0.0.1:2394 n5=127.0.0.1:7105,127.0.0.1:2395",
                 "aq member add n4=127.0.0.1:7104,127.0.0.1:2394 --learner")

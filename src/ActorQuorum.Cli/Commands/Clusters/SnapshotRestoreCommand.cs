@@ -127,6 +127,7 @@ internal sealed class SnapshotRestoreCommand
             RestoreAlone(file, path, restore, options);
         }
 
+        OfflineNode.AdviseJoin(options);
         if (restore.FindSpaceWarning() is { } warning) Warn(warning);
         if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStart(parsed, options);
         return ExitCode.Ok;

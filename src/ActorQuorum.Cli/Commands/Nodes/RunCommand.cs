@@ -25,7 +25,7 @@ internal static class RunCommand
         var join = new Option<string?>("--join")
         {
             Description = "Joins the cluster of the node at this address. Add the new node with `aq member add` first. "
-                + "Later starts do not need this option.",
+                + "Every start with an empty data directory needs it, so prefer the setting cluster.join.",
             HelpName = "HOST:PORT",
             CustomParser = result =>
             {

@@ -4,6 +4,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
+using ActorQuorum.Joining;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
@@ -58,19 +59,21 @@ internal static class SoloCommand
                 permanently lost. Run this command on each surviving node and answer no. Choose the node whose last entry has the
                 highest term (here {state.LastTerm}). If several have that term, choose the highest index (here {state.LastIndex}).
                 Any other node may lack acknowledged writes. You must reset all other surviving nodes before you start them again.
-                """));
+                """, isRecovery: true));
         });
         return command;
     }
 
     private static int MakeSolo(
-        OfflineNode node, GiveUpOptions giveUp, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning)
+        OfflineNode node, GiveUpOptions giveUp, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning,
+        bool isRecovery = false)
     {
         using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
         var state = store.Read().CheckIndex();
         Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
+        if (isRecovery) ThrowIfServed(options, store.Identity, state);
         var lost = giveUp.Choose(parsed, state, options.Name);
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
@@ -83,7 +86,26 @@ internal static class SoloCommand
             CultureInfo.InvariantCulture,
             $"{options.Name} now forms cluster {identity.ClusterId:x16} alone. "
             + $"Start it with the same configuration, and then add members."));
+        OfflineNode.AdviseJoin(options);
         return ExitCode.Ok;
+    }
+
+    /// <summary>Refuses a recovery if the majority is not lost, or if another member was recovered already.</summary>
+    private static void ThrowIfServed(NodeOptions options, IdentityFile identity, OfflineNodeStore.StoredState state)
+    {
+        var others = state.Durable.LatestMembership().Members.Where(member => member.Id != identity.Member).ToArray();
+        if (others.Length == 0) return;
+        var addresses = others.Select(member => member.Contact.ClientAddress);
+        foreach (var cluster in ServingCluster.FindAsync(options, addresses, tls: null, CancellationToken.None).GetAwaiter().GetResult())
+        {
+            var isOwn = cluster.Id == identity.ClusterId;
+            if (!isOwn && !(cluster.IsRebuilt && others.Any(member => cluster.HasMember(member.Id)))) continue;
+            var reason = isOwn
+                ? $"its cluster still has a quorum at {cluster.Address}. Start the node, or stop the other members first."
+                : $"the member at {cluster.Address} was already restored or recovered. Reset this node, and add it there.";
+            throw new CommandFailedException(
+                ExitCode.Failed, $"{options.Name} was not recovered, because {reason} To create a second cluster, use `aq solo`.");
+        }
     }
 
     private static async Task<int> MakeSoloAsync(OfflineNode node, ParseResult parsed, RunningNode running, Func<long, string> warning)

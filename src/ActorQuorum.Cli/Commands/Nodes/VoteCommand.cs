@@ -85,7 +85,7 @@ internal static class VoteCommand
 
     private static readonly DurationOption Lost = new(
         "--lost",
-        "How long a node can be silent before it is considered lost. Use the same value on all nodes",
+        "How long a node can be silent before it is considered lost. A master's longer value also binds its followers",
         Defaults.Election.Lost,
         min: Defaults.Election.Lost,
         max: TimeSpan.FromMinutes(2));

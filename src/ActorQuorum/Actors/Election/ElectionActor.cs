@@ -2,6 +2,7 @@ using ActorQuorum.Actors.Processors;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties;
 using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
@@ -19,6 +20,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     private readonly RoleLog _roles = new(node.ElectionLogger, node.Name, node.NameOf);
     private readonly TroubleWatch _troubles = new(node);
     private readonly HeartbeatMarks _marks = new(node);
+    private readonly ClaimWatch _claims = new(context, node, core);
     private readonly LagWatch _lag = new(node);
     private readonly LogRoom _room = new(context, node);
     private readonly LeaderFitness _fitness = new(node);
@@ -49,6 +51,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         switch (message)
         {
             case Received received: OnReceived(received); break;
+            case FromStranger stranger: _claims.OnRefused(stranger); break;
             case ElectionWork(var messages):
                 foreach (var each in messages)
                 {
@@ -131,6 +134,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
     {
         if (input.Message is AppendEntries append && !_room.Accepts(append, core.Log.LastIndex, _context.Now)) return;
         _messages.Received(input.Message);
+        _claims.OnAccepted(input.Message);
         if (input.Message is HeartbeatReply reply)
         {
             node.Tally.FindPeer(reply.From)?.HeartbeatAnswered(reply.Round, _context.Now, node.Tally.RoundTripSeconds);
@@ -157,6 +161,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
         if (_priorities.Tick(_context.Now) is { } handOver) Step(handOver);
         _identity.Check(core, _context.Now);
         _troubles.Check(core, _context.Now);
+        _claims.Tick();
         _lag.Check(core.CommitIndex, core.Followers, _context.Now);
         _context.IsQuorumFar = core.Role == Role.Leader && !core.Membership.IsQuorum(IsNear);
     }

@@ -10,19 +10,9 @@ internal sealed class IdentityLog(ILogger logger, string self, Func<MemberId, st
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(10);
     private TimeSpan _next = Timeout;
     private bool _couldVote;
-    private bool _hasLoggedForeignCluster;
 
     public void Check(RaftCore core, TimeSpan now)
     {
-        if (core.IsFoundedElsewhere && !_hasLoggedForeignCluster)
-        {
-            _hasLoggedForeignCluster = true;
-            logger.LogError(
-                "{Node} has bootstrapped a new cluster, but its configured cluster already exists and has this node as a member. "
-                + "It is ignoring the leader of that cluster. "
-                + "If its data directory was lost, stop the node, empty the directory, and start the node with --join", self);
-        }
-
         if (core.CanVote)
         {
             if (!_couldVote) logger.LogDebug("{Node} can vote", self);

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
@@ -13,11 +14,13 @@ internal sealed class TroubleWatch(Replica node)
     private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
     private TimeSpan _nextReplacement;
     private bool _isSlow;
+    private bool _isCopy = node.Copy is not null;
 
     public void Check(RaftCore core, TimeSpan now)
     {
         Report(core.Self, core.Trouble);
         ReportPace(core.SlowDisk);
+        if (_isCopy) ReportCopy(core, node.Copy!);
         if (!core.NeedsNewDirectory || now < _nextReplacement) return;
         _nextReplacement = now + s_retryPause;
         node.ReplaceDirectory?.Invoke(core.KnownIncarnation);
@@ -35,6 +38,28 @@ internal sealed class TroubleWatch(Replica node)
 
         _logged[member] = trouble;
         node.Logger.LogWarning("{Problem} {Remedy}", trouble.Describe(node.NameOf(member)), trouble.Advise());
+    }
+
+    private void ReportCopy(RaftCore core, OriginStamp stamp)
+    {
+        _isCopy = core.IsCopy;
+        if (!_isCopy)
+        {
+            // The actor must not wait for the disk.
+            _ = Task.Run(() =>
+            {
+                stamp.Renew();
+                node.View.Problems.Clear(ProblemKind.CopiedDirectory);
+            });
+        }
+        else if (core.Membership.Members.Length > 1 && node.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
+        {
+            var description = $"The data directory of {node.Name} is a copy, and may lack acknowledged writes until it has caught up.";
+            var remedy = "If no leader is elected, start all voters. "
+                + $"If you cannot, and this is the member's newest data, delete {stamp.Path} and restart it.";
+            node.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
+            node.Logger.LogWarning("{Problem} {Remedy}", description, remedy);
+        }
     }
 
     private void ReportPace(SlowWrite? write)

@@ -119,6 +119,9 @@ internal sealed partial class RaftInstance
                 Disk = options.Storage == StorageKind.Disk
                     ? new(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time)
                     : null,
+                Copy = options.Storage == StorageKind.Disk && services.Files is LocalFileSystem
+                    ? OriginStamp.FindCopy(options.DataDirectory, storage.Incarnation)
+                    : null,
                 Repair = repair,
                 Reload = options.Storage == StorageKind.Disk ? reload : null,
                 Descriptors = services.Files.Descriptors,
@@ -144,6 +147,7 @@ internal sealed partial class RaftInstance
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
             environment.Open(environment.Actors.Node, view);
+            if (storage.IsRebuilt) _ = RecoveryWatch.RunAsync(replica, configured.Members, environment.Lifetime.Completion);
             return new(services, environment, actors, storage, machine, auth) { IsLongReplay = isLongReplay };
         }
         catch

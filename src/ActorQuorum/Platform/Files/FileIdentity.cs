@@ -15,9 +15,28 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     /// <summary>STATX_INO and STATX_SIZE. Asking for a time would make the kernel update it at the next write.</summary>
     private const uint InodeAndSize = 0x300;
 
+    private const uint BirthTime = 0x800;
+
     private static bool s_hasStatx = OperatingSystem.IsLinux();
 
     private (ulong Device, ulong Inode) _own;
+
+    /// <summary>Returns a number for the time at which a file was created, or null if the file system does not record it.</summary>
+    public static long? FindBirth(string path)
+    {
+        try
+        {
+            // On Linux, .NET reports a time of change instead.
+            if (!OperatingSystem.IsLinux()) return File.GetCreationTimeUtc(path).Ticks;
+            return GetStatus(CurrentDirectory, path, 0, BirthTime, out var status) == 0 && (status.Mask & BirthTime) != 0
+                ? unchecked(status.BirthSeconds * 1_000_000_000 + status.BirthNanoseconds)
+                : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return null;
+        }
+    }
 
     /// <inheritdoc cref="INamedFile.FindChange"/>
     public string? FindChange(long minLength)
@@ -80,6 +99,12 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
 
         [FieldOffset(40)]
         public long Size;
+
+        [FieldOffset(80)]
+        public long BirthSeconds;
+
+        [FieldOffset(88)]
+        public uint BirthNanoseconds;
 
         [FieldOffset(136)]
         public ulong Device;

@@ -42,6 +42,7 @@ internal static partial class MessageEncoding
         Vote = m.Vote.Value, Metric = (Wire.Metric)m.Metric, Counter = (ulong)m.Counter,
         JoiningFoundedMs = (ulong)m.Joining.FoundedMs, JoiningSalt = m.Joining.Salt, OpenSince = (ulong)m.OpenSince,
         Participation = (Wire.Participation)m.Participation, ContactsHash = m.ContactsHash,
+        LostAfter = m.LostAfter == Beat.UsualLostAfter ? 0 : (ulong)m.LostAfter.Ticks,
     };
 
     private static Wire.RosterUpdate ToWire(RosterUpdate m) => new()
@@ -84,7 +85,10 @@ internal static partial class MessageEncoding
         new RosterStamp(Number(m.StampCounter), Number(m.StampVersion)),
         new MemberId(m.Vote), ToEnum((int)m.Metric, VotingMetric.LowestPort), Number(m.Counter),
         new FormationId(Number(m.JoiningFoundedMs), m.JoiningSalt), Number(m.OpenSince),
-        ToEnum((int)m.Participation, Participation.Abstaining), m.ContactsHash);
+        ToEnum((int)m.Participation, Participation.Abstaining), m.ContactsHash)
+    {
+        LostAfter = m.LostAfter == 0 ? Beat.UsualLostAfter : Time(m.LostAfter),
+    };
 
     /// <summary>Decodes a roster update. Rejects unsorted members, because the core looks them up by binary search.</summary>
     private static RosterUpdate FromWire(Wire.RosterUpdate m, in MessageHeader header)

@@ -27,6 +27,7 @@ internal static partial class MessageEncoding
             RequestVoteReply m => new Wire.RequestVoteReply
             {
                 Group = group, Term = term, RequestTerm = (ulong)m.RequestTerm, IsGranted = m.IsGranted, IsPreVote = m.IsPreVote,
+                IsCopy = m.IsCopy,
             },
             TimeoutNow => new Wire.TimeoutNow { Group = group, Term = term },
             Introduction m => ToWire(m),
@@ -75,7 +76,10 @@ internal static partial class MessageEncoding
         Number(m.LastLogIndex), Number(m.LastLogTerm), m.IsPreVote, m.IsTransfer);
 
     private static RequestVoteReply FromWire(Wire.RequestVoteReply m, in MessageHeader header) => new(
-        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote);
+        Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.RequestTerm), m.IsGranted, m.IsPreVote)
+    {
+        IsCopy = m.IsCopy,
+    };
 
     private static TimeoutNow FromWire(Wire.TimeoutNow m, in MessageHeader header) =>
         new(Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation);

@@ -250,8 +250,8 @@ public sealed class WipedMemberTests
         var before = leader.Core.Log.LastIndex;
         cluster.Settle();
         cluster.Advance(CoreCluster.Heartbeat * 2, leader);
+        wiped.Core.IsFromOtherCluster(cluster.Sent<Heartbeat>(beat => beat.To == wiped.Id).Last()).ShouldBeTrue();
         cluster.Settle();
-        wiped.Core.IsFoundedElsewhere.ShouldBeTrue();
         wiped.Core.Log.LastIndex.ShouldBe(0, "it accepts no entries from the other cluster");
         leader.Core.Log.LastIndex.ShouldBe(before);
         leader.Core.Membership.GetIncarnation(wiped.Id).ShouldBe(1000ul);

@@ -1,3 +1,4 @@
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
@@ -70,7 +71,8 @@ public sealed class ClusterOfOneTests
         var newcomer = cluster[4];
         newcomer.Snapshot.Index.ShouldBe(bySnapshot ? solo.Snapshot.Index : 0);
         newcomer.State.Founding.ShouldBe([new(solo.Id, 1001)]);
-        newcomer.Core.IsFoundedElsewhere.ShouldBeFalse();
+        cluster.Advance(CoreCluster.Heartbeat * 2, solo);
+        newcomer.Core.IsFromOtherCluster(cluster.Sent<Heartbeat>(beat => beat.To == newcomer.Id).Last()).ShouldBeFalse();
         solo.Propose(52);
         cluster.Run(TimeSpan.FromSeconds(1));
         newcomer.CommitIndex.ShouldBe(solo.Core.Log.LastIndex);

@@ -1,0 +1,52 @@
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Joining;
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Reports that a former member was restored or recovered too. Neither node counts the other as a member, so they exchange no messages,
+/// and this one must ask. It stops neither, because only the operator knows which has the right data.
+/// </summary>
+internal static class RecoveryWatch
+{
+    private const string Remedy = "They do not share their data. Keep one. Stop and reset the other, and add it as a member.";
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
+
+    /// <summary>Recoveries that are further apart are taken as deliberate.</summary>
+    private static readonly TimeSpan s_window = TimeSpan.FromDays(1);
+
+    /// <summary>Runs until all former members are members again, the window has passed, or the node ends.</summary>
+    public static async Task RunAsync(Replica node, IReadOnlyList<MemberInfo> former, Task ended)
+    {
+        while (await Task.WhenAny(ended, Task.Delay(s_period)).ConfigureAwait(false) != ended)
+        {
+            string[] addresses =
+                [.. former.ExceptBy(node.View.Members.Select(member => member.Id), old => old.Id).Select(old => old.ClientAddress)];
+            if (addresses.Length == 0 || Incarnations.GetAge(node.Storage.Incarnation, TimeProvider.System) > s_window) break;
+            var clusters = await ServingCluster.FindAsync(node.Options, addresses, tls: null, CancellationToken.None).ConfigureAwait(false);
+
+            // The term of a recovered cluster begins at the time of its recovery, in milliseconds.
+            Report(node, clusters.FirstOrDefault(cluster => cluster.IsRebuilt && cluster.Id != node.Storage.ClusterId
+                && Math.Abs(cluster.Term - node.View.Core.Term) < s_window.TotalMilliseconds));
+        }
+
+        Report(node, null);
+    }
+
+    private static void Report(Replica node, ServingCluster? other)
+    {
+        if (other is null)
+        {
+            node.View.Problems.Clear(ProblemKind.RecoveredTwice);
+        }
+        else if (node.View.Problems.Find(ProblemKind.RecoveredTwice) is null)
+        {
+            var description = $"{node.Name} and the node at {other.Address} were both restored or recovered, and are separate clusters.";
+            node.View.Problems.Set(new(ProblemKind.RecoveredTwice, description, Remedy));
+            node.Logger.LogWarning("{Problem} {Remedy}", description, Remedy);
+        }
+    }
+}

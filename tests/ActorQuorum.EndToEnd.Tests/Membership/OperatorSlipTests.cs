@@ -1,0 +1,78 @@
+using ActorQuorum.EndToEnd.Tests.Harness;
+
+namespace ActorQuorum.EndToEnd.Tests.Membership;
+
+/// <summary>Mistakes in a recovery, with real processes.</summary>
+[Trait("Length", "medium")]
+public sealed class OperatorSlipTests : IAsyncLifetime
+{
+    private readonly RealCluster _cluster = new(3);
+
+    private RealNode N1 => _cluster.Nodes[0];
+
+    private RealNode N2 => _cluster.Nodes[1];
+
+    private RealNode N3 => _cluster.Nodes[2];
+
+    public async Task InitializeAsync()
+    {
+        await _cluster.StartAsync();
+        await N1.WriteAsync("key", "old");
+        foreach (var node in _cluster.Nodes) await node.WaitForValueAsync("key", "old");
+    }
+
+    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+
+    [Fact]
+    public async Task An_older_copy_of_a_directory_does_not_undo_a_write()
+    {
+        await N3.KillAsync();
+        var copy = Directory.GetFiles(N3.DataDirectory, "*", SearchOption.AllDirectories).ToDictionary(path => path, File.ReadAllBytes);
+        N3.Start();
+        await N2.KillAsync();
+        await N1.WriteAsync("key", "new");
+        await N1.KillAsync();
+        await N3.KillAsync();
+        foreach (var (path, bytes) in copy) await File.WriteAllBytesAsync(path, bytes);
+
+        N2.Start();
+        await N3.Start().WaitForOutputAsync("is a copy");
+        await N2.WaitForStartupAsync();
+        (await CliProcess.RunAsync("get", "key", "--endpoints", N2.ClientAddress)).ExitCode.ShouldBe(3);
+        N1.Start();
+
+        (await N3.ReadAsync("key")).ShouldBe("new");
+    }
+
+    [Fact]
+    public async Task A_second_recovery_is_refused_or_reported()
+    {
+        await N1.KillAsync();
+        await N2.ReadAsync("key");
+        (await RecoverAsync(N1)).Errors.ShouldContain("still has a quorum");
+        await N2.KillAsync();
+        await N3.KillAsync();
+        foreach (var node in new[] { N1, N2 }) (await RecoverAsync(node)).ExitCode.ShouldBe(0);
+
+        foreach (var process in new[] { N1.Start(), N2.Start() }) await process.WaitForOutputAsync("were both restored or recovered");
+
+        (await RecoverAsync(N3)).Errors.ShouldContain("was already restored or recovered");
+    }
+
+    [Fact]
+    public async Task With_join_addresses_a_new_cluster_starts_beside_old_members_but_they_do_not_start_beside_it()
+    {
+        await N1.KillAsync();
+        await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes");
+        await N2.ReadAsync("key");
+
+        await N1.Start("--set", $"cluster.join={N2.ClientAddress}").WaitForOutputAsync("counts n1 as a member");
+        await N1.WriteAsync("key", "new");
+
+        await N2.KillAsync();
+        var refused = await CliProcess.RunAsync(N2.Start("--set", $"cluster.join={N1.ClientAddress}"));
+        refused.Errors.ShouldContain("n2 cannot join: its data directory");
+    }
+
+    private static Task<CliProcess> RecoverAsync(RealNode node) => CliProcess.RunAsync("recover", "-c", node.ConfigFile, "--yes");
+}
