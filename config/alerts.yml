@@ -150,6 +150,14 @@ groups:
           summary: "The state of {{ $labels.instance }} differs from that of other members, so it serves no clients."
           description: Start any member that is down. If no majority agrees, follow "Members that differ" in the recovery guide.
 
+      - alert: ActorQuorumIdentityInDoubt
+        expr: actorquorum_problem{kind=~"other-cluster|recovered-twice|copied-directory"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: A second cluster runs, or the member's data directory is a copy. Run aq doctor for the remedy.
+
       - alert: ActorQuorumProcessorFails
         expr: actorquorum_problem{kind=~"processor-differs|processor-hangs|processor-crashed"} == 1
         for: 15m

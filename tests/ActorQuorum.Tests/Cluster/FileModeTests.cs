@@ -30,7 +30,7 @@ public sealed partial class FileModeTests : IDisposable
         File.GetUnixFileMode(_directory).ShouldBe(Private | UnixFileMode.UserExecute);
         var entries = new DirectoryInfo(_directory).GetFileSystemInfos("*", SearchOption.AllDirectories);
         entries.Select(entry => entry.Name).ShouldBeSubsetOf(
-            ["lock", "holder", "checked", "origin", "identity", "log", "0000000000000001.wal", "snapshots"]);
+            ["lock", "holder", "checked", "origin", "revisions", "identity", "log", "0000000000000001.wal", "snapshots"]);
         entries.Length.ShouldBeGreaterThan(4);
         foreach (var entry in entries)
             entry.UnixFileMode.ShouldBe(entry is DirectoryInfo ? Private | UnixFileMode.UserExecute : Private, entry.FullName);
