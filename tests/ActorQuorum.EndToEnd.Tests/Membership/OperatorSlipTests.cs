@@ -6,22 +6,22 @@ namespace ActorQuorum.EndToEnd.Tests.Membership;
 [Trait("Length", "medium")]
 public sealed class OperatorSlipTests : IAsyncLifetime
 {
-    private readonly RealCluster _cluster = new(3);
+    private RealCluster Cluster { get; } = new(3);
 
-    private RealNode N1 => _cluster.Nodes[0];
+    private RealNode N1 => Cluster.Nodes[0];
 
-    private RealNode N2 => _cluster.Nodes[1];
+    private RealNode N2 => Cluster.Nodes[1];
 
-    private RealNode N3 => _cluster.Nodes[2];
+    private RealNode N3 => Cluster.Nodes[2];
 
     public async Task InitializeAsync()
     {
-        await _cluster.StartAsync();
+        await Cluster.StartAsync();
         await N1.WriteAsync("key", "old");
-        foreach (var node in _cluster.Nodes) await node.WaitForValueAsync("key", "old");
+        foreach (var node in Cluster.Nodes) await node.WaitForValueAsync("key", "old");
     }
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
     public async Task An_older_copy_of_a_directory_does_not_undo_a_write()
@@ -60,7 +60,7 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_join_addresses_a_new_cluster_starts_beside_old_members_but_they_do_not_start_beside_it()
+    public async Task With_join_addresses_a_newCluster_starts_beside_old_members_but_they_do_not_start_beside_it()
     {
         await N1.KillAsync();
         await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes");

@@ -160,7 +160,7 @@ public sealed class SecondClusterTests
 
     private string? Where(QuorumStore store) => _program.Run(_ => store.GetAsync("where"))?.Value.ToString();
 
-    private Task Watch(QuorumStore store)
+    private Task<StoreChanges> Watch(QuorumStore store)
     {
         var watch = _program.Run(async _ => store.WatchAsync(StoreRange.StartingWith("watched")).FirstAsync().AsTask());
         _cluster.RunFor(TimeSpan.FromSeconds(1));

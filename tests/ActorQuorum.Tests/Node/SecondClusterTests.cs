@@ -12,11 +12,11 @@ namespace ActorQuorum.Tests.Node;
 [Trait("Length", "medium")]
 public sealed class SecondClusterTests : IAsyncLifetime
 {
-    private readonly DiskCluster _cluster = new(2);
+    private DiskCluster Cluster { get; } = new(2);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Theory]
     [InlineData("n1")]
@@ -26,18 +26,18 @@ public sealed class SecondClusterTests : IAsyncLifetime
         var founder = await StartAloneAsync("n1");
         await founder.Store.PutAsync("key", "real").InTime();
         var members = await founder.AttachAsync([Contact("n2")]).InTime();
-        await _cluster.StartAsync("n2", change: n2 => n2 with { Join = ClusterJoin.Find(n2, founder.Status.ClusterId, members) });
+        await Cluster.StartAsync("n2", change: n2 => n2 with { Join = ClusterJoin.Find(n2, founder.Status.ClusterId, members) });
         await Eventually.ShouldBeAsync(
-            () => _cluster.Nodes.All(node => node.Status.CanVote && node.Members.All(member => !member.IsLearner)), "both vote");
-        await _cluster.StopAsync(name);
-        Directory.Delete(_cluster.Options(name).DataDirectory, recursive: true);
+            () => Cluster.Nodes.All(node => node.Status.CanVote && node.Members.All(member => !member.IsLearner)), "both vote");
+        await Cluster.StopAsync(name);
+        Directory.Delete(Cluster.Options(name).DataDirectory, recursive: true);
 
         await ShouldStopAsync(await StartAloneAsync(name));
 
-        await _cluster.StopAsync("n1");
-        await _cluster.StopAsync("n2");
+        await Cluster.StopAsync("n1");
+        await Cluster.StopAsync("n2");
         (await Should.ThrowAsync<IOException>(() => StartAloneAsync(name))).Message.ShouldContain("counts it as a member");
-        using (var store = OfflineNodeStore.Open(new LocalFileSystem(), Alone(_cluster.Options(name)))) store.Reset(() => 7);
+        using (var store = OfflineNodeStore.Open(new LocalFileSystem(), Alone(Cluster.Options(name)))) store.Reset(() => 7);
         await StartAloneAsync(name);
     }
 
@@ -47,7 +47,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
     public async Task A_new_member_stops_although_it_has_accepted_writes(string addedAs, StorageKind storage)
     {
         var founder = await StartAloneAsync("n1");
-        var newcomer = await _cluster.StartAsync("n2", change: options => Alone(options) with { Storage = storage });
+        var newcomer = await Cluster.StartAsync("n2", change: options => Alone(options) with { Storage = storage });
         await newcomer.Store.PutAsync("key", "stray").InTime();
 
         await founder.AttachLearnersAsync([Contact("n2") with { Name = addedAs }]).InTime();
@@ -56,16 +56,16 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_waits_for_founders_of_a_running_cluster_stops()
+    public async Task A_node_that_waits_for_founders_of_a_runningCluster_stops()
     {
         var founder = await StartAloneAsync("n1");
         await founder.AttachLearnersAsync([Contact("n2")]).InTime();
 
-        await ShouldStopAsync(await _cluster.StartAsync("n2"));
+        await ShouldStopAsync(await Cluster.StartAsync("n2"));
     }
 
     [Fact]
-    public async Task A_wrong_address_in_a_newer_cluster_stops_nothing()
+    public async Task A_wrong_address_in_a_newerCluster_stops_nothing()
     {
         var real = await StartAloneAsync("n1");
         await real.Store.PutAsync("key", "real").InTime();
@@ -77,10 +77,10 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_old_cluster_does_not_stop_a_solo_node()
+    public async Task The_oldCluster_does_not_stop_a_solo_node()
     {
-        var node = await _cluster.StartAsync("n1");
-        await _cluster.StartAsync("n2");
+        var node = await Cluster.StartAsync("n1");
+        await Cluster.StartAsync("n2");
         await node.Store.PutAsync("key", "real").InTime();
 
         await node.SoloAsync().InTime();
@@ -91,7 +91,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
     [Fact]
     public async Task An_established_node_is_stopped_by_a_leader_but_not_by_a_stale_member()
     {
-        var options = Alone(_cluster.Options("n1"));
+        var options = Alone(Cluster.Options("n1"));
         var identity = ClusterIdentity.Create(options);
         var self = identity.Self.Id;
         DataDirectory.Open(new LocalFileSystem(), options.DataDirectory, identity.ClusterId, self, "n1", () => 1000).Dispose();
@@ -120,7 +120,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
         await node.Store.PutAsync("key", "later").InTime();
     }
 
-    private MemberContact Contact(string name) => Alone(_cluster.Options(name)).Members[0];
+    private MemberContact Contact(string name) => Alone(Cluster.Options(name)).Members[0];
 
-    private Task<QuorumNode> StartAloneAsync(string name) => _cluster.StartAsync(name, change: Alone);
+    private Task<QuorumNode> StartAloneAsync(string name) => Cluster.StartAsync(name, change: Alone);
 }

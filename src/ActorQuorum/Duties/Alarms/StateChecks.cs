@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;

@@ -1,7 +1,8 @@
 using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Processors;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Processors;
+namespace ActorQuorum.StateMachine;
 
 /// <summary>A private copy of the keys on which handlers run in order. Nothing that they do reaches the store.</summary>
 internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, ProcessorSet processors)
