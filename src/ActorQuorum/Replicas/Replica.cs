@@ -38,7 +38,7 @@ internal sealed class Replica(
 
     public RevisionCheck Revisions { get; } = new(
         storage.Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null,
-        storage.Durable.Snapshot.Index, store.Revision);
+        storage.Durable.Snapshot.Index, store.Revision, storage.RecoveredIndex);
 
     /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
     public bool IsWithdrawn => Revisions.IsInDoubt || View.IsStateWrong;

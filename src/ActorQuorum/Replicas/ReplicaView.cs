@@ -114,7 +114,7 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>Whether the StorageActor waits for the snapshot that repairs a wrong state.</summary>
     public bool NeedsOtherState { get; set; }
 
-    /// <summary>The last applied transaction or bare command of a processor. Their effects depend on the values of keys.</summary>
+    /// <summary>The last transaction or command of a processor that this process has applied before feature level 11.</summary>
     public long LastConditionIndex { get; set; }
 
     /// <summary>How far the upkeep of the index is behind. Each unit halves the rate of writes.</summary>

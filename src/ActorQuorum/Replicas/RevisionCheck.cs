@@ -30,10 +30,12 @@ internal sealed class RevisionCheck
     private long _lastIndex;
     private volatile bool _isInDoubt;
 
-    public RevisionCheck(RevisionNote? note, long appliedIndex, long revision)
+    public RevisionCheck(RevisionNote? note, long appliedIndex, long revision, long lastLogIndex)
     {
         _note = note;
-        _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex)];
+
+        // In a copy of a running node's files, the note can be ahead of the log.
+        _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex && mark.Index <= lastLogIndex)];
         _toReplay = new(_noted);
         Record(appliedIndex, revision);
     }

@@ -60,7 +60,7 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task With_join_addresses_a_newCluster_starts_beside_old_members_but_they_do_not_start_beside_it()
+    public async Task With_join_addresses_a_new_cluster_starts_beside_old_members_but_they_do_not_start_beside_it()
     {
         await N1.KillAsync();
         await CliProcess.SucceedAsync("solo", "-c", N1.ConfigFile, "--yes");

@@ -133,6 +133,26 @@ public sealed class OutcomeTests
     }
 
     [Fact]
+    public void A_follower_that_is_elected_while_it_waits_for_the_copy_executes_its_log()
+    {
+        _rig = new(release: SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "5");
+        _rig.Settle();
+        var upgraded = _rig.Follower;
+        Cluster.Drop(message => message.Kind == nameof(SnapshotOffer));
+        upgraded.InstalledRelease = SimulatedReleases.Newer;
+        Cluster.Crash(upgraded);
+        Cluster.Restart(upgraded);
+        Cluster.RunFor(TimeSpan.FromSeconds(3));
+        upgraded.Content.ShouldBeEmpty();
+
+        _rig.Leader.Actors!.HandOver(upgraded.Id);
+        _rig.Settle();
+
+        _rig.Call(upgraded, "1").ShouldBe("6");
+    }
+
+    [Fact]
     public void A_handler_that_changes_with_the_upgrade_yields_to_the_older_leader()
     {
         _rig = new(release: SimulatedReleases.Older);
@@ -148,6 +168,25 @@ public sealed class OutcomeTests
         Cluster.Coverage.Repairs.ShouldBe(1);
         _rig.Call(upgraded, "5").ShouldBe("5");
         upgraded.Content["sum"].ShouldBe("5");
+    }
+
+    [Fact]
+    public void The_members_compare_their_hashes_once_after_an_upgrade()
+    {
+        _rig = new(release: SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "5");
+        var replies = 0;
+        Cluster.Delay(message =>
+        {
+            if (message.Kind == nameof(DigestReply)) replies++;
+            return TimeSpan.Zero;
+        });
+
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        _rig.Restart(Cluster.Nodes);
+        _rig.Settle();
+
+        replies.ShouldBe(2);
     }
 
     [Fact]

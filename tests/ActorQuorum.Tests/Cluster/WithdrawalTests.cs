@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Upkeep;
+using ActorQuorum.DataDirectories;
 using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
@@ -87,6 +88,18 @@ public sealed class WithdrawalTests
 
         _cluster.RunUntil(() => _cluster.Coverage.Repairs == 1 && !HasWithdrawn(wrong), "the repair ends");
         wrong.Disk.List("data").ShouldNotContain(name => name.StartsWith(ReplacedState.FileName, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_noted_revision_beyond_the_log_does_not_count()
+    {
+        var node = _followers[0];
+        _cluster.Crash(node, CrashMode.ProcessOnly);
+        new RevisionNote(node.Disk, "data", node.Incarnation).Save([new(_leader.AppliedIndex + 1, Revision: 99)]);
+
+        _cluster.Restart(node);
+
+        _cluster.RunToCompletion(_cluster.Put(node, "k", "v")).ShouldBeNull();
     }
 
     private static bool HasWithdrawn(SimulatedNode node) => node.Actors!.View.Problems.Find(ProblemKind.StateDiffers) is not null;

@@ -56,7 +56,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_node_that_waits_for_founders_of_a_runningCluster_stops()
+    public async Task A_node_that_waits_for_founders_of_a_running_cluster_stops()
     {
         var founder = await StartAloneAsync("n1");
         await founder.AttachLearnersAsync([Contact("n2")]).InTime();
@@ -65,7 +65,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_wrong_address_in_a_newerCluster_stops_nothing()
+    public async Task A_wrong_address_in_a_newer_cluster_stops_nothing()
     {
         var real = await StartAloneAsync("n1");
         await real.Store.PutAsync("key", "real").InTime();
@@ -77,7 +77,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_oldCluster_does_not_stop_a_solo_node()
+    public async Task The_old_cluster_does_not_stop_a_solo_node()
     {
         var node = await Cluster.StartAsync("n1");
         await Cluster.StartAsync("n2");
@@ -105,6 +105,19 @@ public sealed class SecondClusterTests : IAsyncLifetime
 
         election.Tell(new FromStranger(header, new Heartbeat(0, header.From, self, 9, 1, 0, 1)));
         await ShouldStopAsync(node);
+    }
+
+    [Fact]
+    public async Task A_leftover_member_does_not_stop_a_new_cluster_of_several()
+    {
+        var node = await Cluster.StartAsync("n1");
+        await Cluster.StartAsync("n2");
+        await node.Store.PutAsync("key", "real").InTime();
+        var header = new MessageHeader(ClusterId: 5, new(9), node.Status.Self.Id, Incarnation: 1, Process: 1);
+
+        node.Actors.Context.Election.Tell(new FromStranger(header, new RequestVote(0, header.From, header.To, 9, 1, 99, 9, true, false)));
+
+        await ShouldOnlyReportAsync(node);
     }
 
     private static NodeOptions Alone(NodeOptions options) =>

@@ -77,7 +77,10 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
 
         var earlier = claim is Heartbeat { KnownIncarnation: > 0 } heartbeat ? heartbeat.KnownIncarnation : claim.Incarnation;
         if (node.Storage.Incarnation <= earlier) return false;
-        return (isAlone && claim is Heartbeat) || Incarnations.GetAge(node.Storage.Incarnation, context.Time) < s_probation;
+        var isYoung = Incarnations.GetAge(node.Storage.Incarnation, context.Time) < s_probation;
+
+        // Only a leader speaks for a quorum. One leftover member must not stop several that were founded again on purpose.
+        return isAlone ? claim is Heartbeat || isYoung : claim is Heartbeat && isYoung;
     }
 
     /// <summary>The note is written on the actor's thread, so that it exists before the process can end.</summary>

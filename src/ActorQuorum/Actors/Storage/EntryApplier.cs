@@ -73,7 +73,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
         || _store.Values?.New.IsFull == true || IsHeld;
 
-    private bool IsHeld => _giveUps.Holds(_appliedIndex) || handlers is { IsRunning: true } || _copy.Holds();
+    private bool IsHeld => _giveUps.Holds(_appliedIndex) || handlers is { IsRunning: true } || _copy.IsWaiting;
 
     public void SetGiveUps(ImmutableArray<LoggedGiveUp> logged)
     {
@@ -96,6 +96,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             Report();
         }
 
+        _copy.EndUselessWait();
         _isPaced = _toApply.Count > 0 && _store.Current.IsIndexAtRest && _brake.MustWait;
         if (_toApply.Count > 0 && !_isWorkerBusy && !_isPaced && !MustWait) ApplyAndReport();
         ShowLag();

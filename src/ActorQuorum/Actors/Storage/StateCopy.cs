@@ -26,10 +26,12 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
         && !(node.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
     /// <summary>Whether applying must wait for the leader's snapshot. It would otherwise get past that snapshot.</summary>
-    public bool Holds()
+    public bool IsWaiting => _isWaiting;
+
+    /// <summary>Lets the node execute its bare commands after all, for example because it has become the leader.</summary>
+    public void EndUselessWait()
     {
         if (_isWaiting && !node.View.NeedsOtherState && !CanCopy) Want(0);
-        return _isWaiting;
     }
 
     public void Repair(long appliedIndex)
@@ -49,6 +51,7 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
 
     public void OnCommandApplied(Entry command)
     {
+        if (node.Store.Level >= FeatureLevel.Outcomes) return;
         var isBare = ProcessFields.Is(command.Payload.Span);
         if (isBare) _bareIndex = Math.Max(_bareIndex, command.Index);
         if (isBare || Command.IsTxn(command.Payload)) node.View.LastConditionIndex = command.Index;

@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -44,6 +45,12 @@ internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : 
     /// <summary>When this leader checks an alarm that it has inherited. Null after its first check.</summary>
     private TimeSpan? _firstCheckAt;
 
+    private bool _hasCheckedUpgrade;
+
+    /// <summary>Until the log held outcomes, different handlers could write different values. Revisions do not show that.</summary>
+    private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_node.Store.Processors.IsEmpty && context.IsCaughtUp
+        && context.State.View.Level >= FeatureLevel.Outcomes && (_node.Storage.LastProcessIndex > 0 || _node.View.LastConditionIndex > 0);
+
     public void Tick()
     {
         FollowOwnAlarm();
@@ -59,7 +66,8 @@ internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : 
         // Read the alarms each time instead of caching them, because a new leader may not have applied all alarm entries yet.
         var elapsed = context.Now - _lastCheck;
         var isRepeatDue = elapsed >= interval / AlarmSpeedupFactor || (context.Now >= _firstCheckAt && !context.State.View.Alarms.IsEmpty);
-        if (elapsed >= interval || (isRepeatDue && (_lastCheckFoundMismatch || _alarm.Members.Any()))) Begin(interval);
+        if (elapsed >= interval || IsUpgradeUnchecked || (isRepeatDue && (_lastCheckFoundMismatch || _alarm.Members.Any())))
+            Begin(interval);
     }
 
     public void Handle(object message)
@@ -105,6 +113,7 @@ internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : 
     {
         _lastCheck = context.Now;
         _firstCheckAt = null;
+        _hasCheckedUpgrade = context.State.View.Level >= FeatureLevel.Outcomes;
         MemberId[] voters = [.. context.Membership.Members.Where(member => !member.IsLearner).Select(member => member.Id)];
 
         // A single voter always agrees with itself. Check it only to clear alarms left over from when there were more voters.
