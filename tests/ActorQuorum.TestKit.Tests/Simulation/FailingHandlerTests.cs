@@ -60,12 +60,15 @@ public sealed class FailingHandlerTests
         Cluster.Nodes.Count(node => node.IsRunning).ShouldBe(3);
     }
 
-    [Fact]
-    public void A_leader_fails_the_command_that_has_ended_its_last_process()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_leader_fails_the_command_that_has_ended_its_last_process(bool hasKey)
     {
         _rig = new(nodes: 1);
         var node = _rig.Leader;
-        var command = WriteEnvelope.AddNumber(ProcessFields.Encode("add", "100"u8).Span, new(Session: 7, 0, 0, Since: 1));
+        var plain = ProcessFields.Encode("add", "100"u8).Span;
+        var command = hasKey ? WriteEnvelope.AddKey(plain, "key"u8) : WriteEnvelope.AddNumber(plain, new(Session: 7, 0, 0, Since: 1));
         When(node, "100", () => Cluster.Crash(node, CrashMode.ProcessOnly));
         string Send() => _rig.Await(Cluster.Send(node, RequestKind.Command, Consistency.Linearizable, command));
         Send().ShouldBe("n1 is gone");

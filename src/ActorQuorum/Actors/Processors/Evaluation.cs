@@ -28,6 +28,9 @@ internal sealed class Evaluation(
     /// <summary>No further handler starts after this time.</summary>
     private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>How long a process refuses the command that ended its predecessor. The real cause may have been a kill.</summary>
+    private static readonly TimeSpan s_fatalCallTime = TimeSpan.FromMinutes(10);
+
     private readonly IDisposable? _files = state.View.Index.Older.Pin();
     private readonly OutcomeBatch _batch = new();
     private readonly HashSet<(long Session, long Number)> _numbers = [];
@@ -65,11 +68,13 @@ internal sealed class Evaluation(
     private static CommandOutcome Fail(Refusal refusal) =>
         new() { Source = OutcomeSource.Leader, Code = refusal.Code, Error = refusal.Error };
 
-    /// <summary>All attempts of a command have its write number, and no other command has it.</summary>
+    /// <summary>All attempts of a command have the same idempotency key, or else the same write number.</summary>
     private static long Identify(ReadOnlyMemory<byte> command)
     {
-        var number = WriteEnvelope.Open(command, out _).Number;
-        var id = number is { } write ? unchecked(write.Session + write.Number) : Crc32C.Append(0, command.Span);
+        var envelope = WriteEnvelope.Open(command, out _);
+        var id = !envelope.Key.IsEmpty ? Crc32C.Append(0, envelope.Key.Span)
+            : envelope.Number is { } write ? unchecked(write.Session + write.Number)
+            : Crc32C.Append(0, command.Span);
         return long.MinValue + (id & (long.MaxValue >> 1));
     }
 
@@ -86,7 +91,7 @@ internal sealed class Evaluation(
         var name = fields.Name;
         var call = Identify(command);
         if (thread.CountHungCalls(name) >= HandlerThread.MaxHungCalls) return Fail(ProcessorRefusal.KeepsHanging(name, node.Name));
-        if (thread.Note.FatalCalls.Contains(call))
+        if (thread.Note.FatalCalls.Contains(call) && context.Now < s_fatalCallTime)
         {
             thread.Problems.OnCrashed(name);
             return Fail(ProcessorRefusal.Crashed(name, node.Name));
