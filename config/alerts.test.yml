@@ -165,6 +165,9 @@ tests:
       - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="starting"}', values: 0x9 1x10 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="damaged-index"}', values: 1x20 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="c", kind="backup-overdue"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="state-differs"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="other-cluster"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="processor-hangs"}', values: 1x20 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 18m
@@ -175,6 +178,9 @@ tests:
           - { labels: '{alertname="ActorQuorumResourceNearlyFull", instance="b"}', value: 1 }
           - { labels: '{alertname="ActorQuorumDamagedIndex", instance="c"}', value: 1 }
           - { labels: '{alertname="ActorQuorumBackupOverdue", instance="c"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumStateDiffers", instance="d"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumIdentityInDoubt", instance="d"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumProcessorFails", instance="d"}', value: 1 }
 
   - name: one disk is slow
     interval: 1m

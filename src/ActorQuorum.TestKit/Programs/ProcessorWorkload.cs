@@ -89,7 +89,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
         var command = ProcessFields.Encode(CarelessHandler.Name, payload);
         return random.Below(8) switch
         {
-            0 => WriteEnvelope.AddNumber(command.Span, new(Session: 1, _commands.Count, Floor: 0, Since: long.MaxValue)),
+            0 => WriteEnvelope.AddNumber(command.Span, new(Session: 1, _commands.Count, Floor: 0, Since: int.MaxValue)),
             < 4 => WriteEnvelope.AddKey(command.Span, payload),
             _ => command,
         };
