@@ -28,7 +28,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     private volatile string? _obstacle;
 
     /// <summary>
-    /// Whether a call must wait for <see cref="AdmitAsync"/>. Nodes that tell no founding check no mark either, and a single endpoint
+    /// Whether a call must wait for <see cref="AdmitAsync"/>. Older nodes and etcd check no mark, and a single endpoint
     /// gets no probe that would show its cluster.
     /// </summary>
     public bool MustAsk =>

@@ -9,7 +9,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// </summary>
 internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
 {
-    /// <summary>More versions than adding all clusters makes.</summary>
+    /// <summary>A step in the map's version that adding clusters can never reach.</summary>
     public const long Leap = 1 << 16;
 
     /// <summary>A leap begins only when all clusters have the previous one. So none of them is ever this far behind.</summary>

@@ -16,8 +16,9 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 
     private readonly OutputOption _output = new(defaultFormat);
 
-    // Shared by all clients of a command, so that the password is prompted for only once.
     private readonly HomeCluster _home = new();
+
+    // Shared by all clients of a command, so that the password is prompted for only once.
     private Login? _login;
 
     public void AddTo(Command command)

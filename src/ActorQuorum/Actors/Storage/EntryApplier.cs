@@ -222,7 +222,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
         context.Upkeep.Tell(new PurgeWanted(revision));
     }
 
-    /// <summary>Members pass a write that lacks its value in different ways, and agree again only behind the decision.</summary>
+    /// <summary>While lost values are being given up, the members' revisions can differ, so none is recorded.</summary>
     private void RecordRevision()
     {
         if (_giveUps.Logged.IsEmpty && _refusedIndex == 0) node.Revisions.Record(_appliedIndex, _store.Revision);

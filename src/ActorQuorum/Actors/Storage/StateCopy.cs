@@ -11,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Puts a snapshot in the place of entries whose effect this member cannot work out itself. That is so if its state is wrong, and for
+/// Asks for the leader's snapshot when this member must not apply entries itself. That happens if its state is wrong, and for
 /// <i>bare</i> commands: those of processors from before feature level 11, whose outcome is not in the log.
 /// </summary>
 internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger snapshots)

@@ -23,7 +23,7 @@ internal sealed class LostValues
         set => Volatile.Write(ref _blockedIndex, value);
     }
 
-    /// <summary>If the state machine waits for the leader's snapshot, the entry that this must include. Otherwise zero.</summary>
+    /// <summary>The entry that the leader's snapshot must include, or zero if the state machine waits for no snapshot.</summary>
     public long WantedSnapshotIndex
     {
         get => Volatile.Read(ref _wantedSnapshotIndex);
