@@ -48,7 +48,7 @@ internal static class InProcessBenchmark
     }
 
     /// <summary>Starts three nodes, and waits until one of them is the leader.</summary>
-    public static async Task<QuorumNode[]> StartAsync(Workspace files)
+    public static async Task<QuorumNode[]> StartAsync(Workspace files, Action<QuorumBuilder>? build = null)
     {
         MemberContact[] members =
         [
@@ -57,7 +57,7 @@ internal static class InProcessBenchmark
         ];
         var nodes = await Task.WhenAll(members.Select(member => QuorumNode.StartAsync(
             new() { Name = member.Name, DataDirectory = Path.Combine(files.Path, member.Name), ClusterName = "bench", Members = members },
-            NullLoggerFactory.Instance)));
+            build, NullLoggerFactory.Instance)));
         while (!nodes.Any(node => node.Status is { Role: Role.Leader, CommitIndex: > 0 })) await Task.Delay(10);
         return nodes;
     }

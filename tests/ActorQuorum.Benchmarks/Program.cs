@@ -12,6 +12,7 @@ const string Usage = """
                            with a synchronous standby; and the replay of one actor (default 5 rounds)
       events N,... [AQ]    fills a journal on one node with a heap of 512 MiB; its memory, disk, restart and cold replay at each N
       locks                acquiring and releasing an uncontended lock, compared with two puts; three nodes in one process
+      processors [ROUNDS]  64 callers of one processor on one key; three nodes in one process (default 9 rounds)
       restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
                            and then with a snapshot plus 100000 entries
       snapshot [MIB]       elections, timer delay and memory during a snapshot of MIB MiB under load (default 1024)
@@ -67,6 +68,8 @@ switch (args)
     case ["client"]: await ClientBenchmark.RunAsync(); return 0;
     case ["queries", .. { Length: < 2 } program]: await ClientBenchmark.RunQueriesAsync(program.FirstOrDefault()); return 0;
     case ["locks"]: await LockBenchmark.RunAsync(); return 0;
+    case ["processors"]: await ProcessorBenchmark.RunAsync(9); return 0;
+    case ["processors", var rounds]: await ProcessorBenchmark.RunAsync(Number(rounds)); return 0;
     case ["restart"]: await RestartBenchmark.RunAsync(1_000_000); return 0;
     case ["restart", var entries]: await RestartBenchmark.RunAsync(Number(entries)); return 0;
     case ["snapshot"]: await SnapshotBenchmark.RunAsync(1024); return 0;
@@ -127,6 +130,7 @@ switch (args)
         await InProcessBenchmark.RunAsync(9);
         await JournalBenchmark.RunAsync(5);
         await LockBenchmark.RunAsync();
+        await ProcessorBenchmark.RunAsync(9);
         await ClientBenchmark.RunAsync();
         await FailoverBenchmark.RunAsync(40);
         await ExactlyOnceBenchmark.RunAsync(100);
