@@ -142,9 +142,11 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Like <see cref="Fork"/>, but from a frozen root and on any thread. No index can take over the edits.</summary>
     public static KeyIndex CreateDraft(KeyIndexRoot frozen)
     {
-        // No node of the frozen tree has such a low edition, so each is copied before its first edit.
-        var draft = new KeyIndex { _edition = long.MinValue, _parent = frozen };
+        var draft = new KeyIndex { _parent = frozen };
         draft.TakeOver(frozen);
+
+        // The store can put newer versions into the frozen leaves. A run hides them, but a copied leaf would not.
+        draft.StartTree(frozen.Runs);
         return draft;
     }
 
