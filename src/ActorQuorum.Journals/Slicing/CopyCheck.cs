@@ -12,10 +12,10 @@ internal static class CopyCheck
     /// <param name="router">A router that takes any map.</param>
     /// <param name="view">The newest map of all clusters.</param>
     /// <param name="accepted">The name of the cluster that is being accepted.</param>
-    /// <param name="knowsOriginal">Whether the map has come from a cluster that served the journal.</param>
+    /// <param name="isDeclared">Whether the operator has said in another way that this is a replacement.</param>
     /// <param name="cancellationToken">Stops the check.</param>
     public static async Task RequireNoCopyAsync(
-        JournalRouter router, JournalView view, string accepted, bool knowsOriginal, CancellationToken cancellationToken)
+        JournalRouter router, JournalView view, string accepted, bool isDeclared, CancellationToken cancellationToken)
     {
         // The newest map would let a replaced cluster serve again.
         foreach (var other in view.Parts.Where(part => part.Name != accepted))
@@ -26,11 +26,11 @@ internal static class CopyCheck
 
         var named = view.Parts.Where(part => router.Links.IsNamed(part.Name)).ToList();
         var belongs = await Task.WhenAll(named.Select(part => BelongsAsync(router, part, cancellationToken))).AnyContext();
-        if (knowsOriginal || belongs.Contains(true) || named.Count == view.Parts.Length) return;
+        if (isDeclared || belongs.Contains(true) || named.Count == view.Parts.Length) return;
         throw new QuorumException(
             QuorumError.Refused,
             "the restored cluster is not at its recorded endpoints. It could be a copy, whose map leads to the clusters of the original. "
-            + "If it replaces its original, also name a cluster that serves the journal, with --cluster NAME=ENDPOINTS. "
+            + "If it replaces its original, pass its new endpoints, or name the other clusters. "
             + "For a copy, use `aq journal restore --copy`");
     }
 

@@ -53,7 +53,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         var map = view.Map
             ?? throw Refuse($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
         var number = FindCluster(map, name);
-        await CopyCheck.RequireNoCopyAsync(router, view, name, KnowsOriginal, cancellationToken).AnyContext();
+        await CopyCheck.RequireNoCopyAsync(router, view, name, endpoints is not null || KnowsOriginal, cancellationToken).AnyContext();
         var isReplacement = !await CopyCheck.IsServingAsync(view.Parts[number], cancellationToken).AnyContext();
         await view.Parts[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
         if (await router.LearnAsync(view.Parts[number], cancellationToken).AnyContext() is null)

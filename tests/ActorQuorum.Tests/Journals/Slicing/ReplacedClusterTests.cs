@@ -10,16 +10,16 @@ public sealed class ReplacedClusterTests : ActorsRig
     [Theory]
     [InlineData("first")]
     [InlineData("b")]
-    public async Task A_command_that_names_only_the_copy_changes_nothing(string name)
+    public async Task A_command_that_names_only_the_new_endpoints_replaces_the_original(string name)
     {
-        var map = await Rig.AddAsync("b");
+        var id = ClustersRig.FindId(await Rig.AddAsync("b"), name);
         Rig["copy"] = SaveBackup(name);
         Stop(name);
 
-        (await FailAsync(AcceptAsync(name, "copy"))).ShouldContain("It could be a copy");
+        await AcceptAsync(name, "copy");
 
         Stop(null);
-        (await Rig.Start("b").Router.RequireAllAsync(default)).Version.ShouldBe(map.Version);
+        (await FailAsync(Rig.Start("b").RecoverAsync(id))).ShouldStartWith($"cluster '{name}' was replaced");
     }
 
     [Theory]
