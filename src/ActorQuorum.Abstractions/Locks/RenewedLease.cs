@@ -60,8 +60,11 @@ internal sealed class RenewedLease : IAsyncDisposable
         _renewalTask = RenewAsync();
     }
 
-    /// <summary>Raised after each renewal, by one thread at a time.</summary>
+    /// <summary>Raised after each renewal on the thread pool, by one thread at a time.</summary>
     public event Action? Renewed;
+
+    /// <summary>Raised when the <see cref="Deadlines"/> have moved, also by a renewal without the pool.</summary>
+    public event Action? Extended;
 
     public long Id { get; }
 
@@ -264,8 +267,10 @@ internal sealed class RenewedLease : IAsyncDisposable
             _wasAtRisk = WasAtRisk;
             _sentAt = Math.Max(_sentAt, sentAt);
             SetTimers();
-            return true;
         }
+
+        Extended?.Invoke();
+        return true;
     }
 
     private void SetTimers()

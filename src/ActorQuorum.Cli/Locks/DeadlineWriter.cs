@@ -16,7 +16,7 @@ internal sealed class DeadlineWriter : IDisposable
     {
         _lease = lease;
         ReaderHandle = _pipe.GetClientHandleAsString();
-        lease.Renewed += Write;
+        lease.Extended += Write;
         _lostRegistration = lease.Lost.Register(Write);
         Write();
     }
@@ -29,7 +29,7 @@ internal sealed class DeadlineWriter : IDisposable
 
     public void Dispose()
     {
-        _lease.Renewed -= Write;
+        _lease.Extended -= Write;
         _lostRegistration.Dispose();
         lock (_gate) _pipe.Dispose();
     }

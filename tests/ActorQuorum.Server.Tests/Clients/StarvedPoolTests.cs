@@ -63,11 +63,13 @@ public sealed class StarvedPoolTests
     private static void WaitForRenewal(QuorumLeases leases)
     {
         var lease = RenewedLease.GrantAsync(leases, TimeSpan.FromHours(1), TimeProvider.System).GetAwaiter().GetResult();
+        var reported = 0L;
+        lease.Extended += () => Volatile.Write(ref reported, lease.Deadlines.Lost);
         Starve();
         for (var renewals = 0; renewals < 3; renewals++)
         {
             var deadline = lease.Deadlines.Lost;
-            SpinWait.SpinUntil(() => lease.Deadlines.Lost > deadline);
+            SpinWait.SpinUntil(() => Volatile.Read(ref reported) > deadline);
         }
     }
 
