@@ -95,7 +95,7 @@ internal sealed class FilePurger
             () =>
             {
                 hasOldSegment = log.HasSegmentUpTo(old.LastSegment);
-                hasOtherFiles = HasSnapshotUpTo(old.LastIndex)
+                hasOtherFiles = !TryDeleteReplacedState() || HasSnapshotUpTo(old.LastIndex)
                     || _node.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
             },
             () =>
@@ -103,6 +103,17 @@ internal sealed class FilePurger
                 if (hasOldSegment || (_disk.Snapshots.Newest?.Header.Index ?? 0) <= old.LastIndex) TrimLog(old);
                 else if (!hasOtherFiles) End();
             });
+    }
+
+    /// <summary>The state that a repair has set aside can have the deleted events too.</summary>
+    private bool TryDeleteReplacedState()
+    {
+        var files = _disk.Snapshots.Files;
+        var root = _node.Options.DataDirectory;
+        if (!files.List(root).Contains(ReplacedState.FileName)) return true;
+        if (!files.TryDelete(Path.Combine(root, ReplacedState.FileName))) return false;
+        files.FlushDirectory(root);
+        return true;
     }
 
     /// <summary>An unfinished snapshot or transfer counts too, because its name does not tell its content.</summary>
