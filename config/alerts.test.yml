@@ -168,6 +168,7 @@ tests:
       - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="state-differs"}', values: 1x20 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="other-cluster"}', values: 1x20 }
       - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="processor-hangs"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="d", kind="processor-changed"}', values: 1x20 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 18m
@@ -181,6 +182,7 @@ tests:
           - { labels: '{alertname="ActorQuorumStateDiffers", instance="d"}', value: 1 }
           - { labels: '{alertname="ActorQuorumIdentityInDoubt", instance="d"}', value: 1 }
           - { labels: '{alertname="ActorQuorumProcessorFails", instance="d"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumProcessorChanged", instance="d"}', value: 1 }
 
   - name: one disk is slow
     interval: 1m

@@ -166,6 +166,14 @@ groups:
           summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
           description: The data is safe. Find the processor in the member's log, and correct its handler.
 
+      - alert: ActorQuorumProcessorChanged
+        expr: actorquorum_problem{kind="processor-changed"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A handler of {{ $labels.instance }} seems to have changed with the upgrade from 0.11."
+          description: Run aq doctor for the remedy.
+
       - alert: ActorQuorumCannotCatchUp
         expr: actorquorum_problem{kind="cannot-catch-up"} == 1
         for: 5m

@@ -127,7 +127,8 @@ public sealed class SimulationRun
         }
 
         if (_options.Leases) StartLeaseClients();
-        var committed = new CommittedChanges(Cluster.Invariants.Committed, Cluster.Invariants.Writes);
+        var invariants = Cluster.Invariants;
+        var committed = new CommittedChanges(invariants.Committed, invariants.Writes, new(Cluster.Nodes[0].Builder.Processors));
         if (_options.Bursts) Add(new BurstWriter(Cluster, new(_options.Seed ^ 0xB025_7000), committed));
         if (_options.Processors) Add(new ProcessorWorkload(Cluster, new(_options.Seed ^ 0x940C_E550), committed));
         if (Cluster.SlowReads is { } reads)

@@ -13,6 +13,9 @@ internal sealed class CarelessHandler
     /// <summary>No other client writes the keys with this prefix.</summary>
     public const string Key = "processed";
 
+    /// <summary>A payload with this suffix makes the handler deterministic, as it must be while every member executes commands.</summary>
+    public const string CarefulSuffix = " carefully";
+
     /// <summary>With the small messages of some seeds, a value of this length spreads an outcome over several entries.</summary>
     private const int LongValueLength = 700;
 
@@ -43,9 +46,10 @@ internal sealed class CarelessHandler
 
     private Bytes Handle(ProcessorTransaction store, Bytes payload)
     {
-        var process = SimulatedProcess.Running;
+        var text = payload.ToString();
+        var process = text.EndsWith(CarefulSuffix, StringComparison.Ordinal) ? null : SimulatedProcess.Running;
         var build = process is null ? new(Version: 0, LacksLibrary: false) : GetBuild(process);
-        var number = int.Parse(payload.Span, CultureInfo.InvariantCulture);
+        var number = int.Parse(text.Split(' ')[0], CultureInfo.InvariantCulture);
         var time = _slips.HasFlag(Slips.ReadsClock) ? process?.Clock.GetUtcNow().Ticks : 0;
         if (_slips.HasFlag(Slips.KeepsStateInField)) build.Calls++;
         var value = FormattableString.Invariant($"{ReadCount(store.Get(Key)?.ToString()) + 1} {number} {time} {build.Calls}");

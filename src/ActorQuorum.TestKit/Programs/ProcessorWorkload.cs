@@ -32,9 +32,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     {
         if (_isStopped) return;
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
-
-        // At lower levels, every member executes a command, so its handler must be deterministic.
-        if (node.IsRunning && node.Level >= FeatureLevel.Outcomes) SendBurst(node);
+        if (node.IsRunning) SendBurst(node);
         Start();
     });
 
@@ -71,7 +69,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     {
         for (var left = 1 + random.Below(MaxCommands); left > 0; left--)
         {
-            var command = cluster.Send(node, RequestKind.Command, Consistency.Linearizable, CreateCommand());
+            var command = cluster.Send(node, RequestKind.Command, Consistency.Linearizable, CreateCommand(node));
             command.Completed = () => _lastSeen = ReadAnswer(command) ?? _lastSeen;
             _commands.Add(command);
         }
@@ -83,9 +81,10 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     }
 
     /// <summary>Some commands have an idempotency key. Some have a number that the store refuses after the handler has run.</summary>
-    private ReadOnlyMemory<byte> CreateCommand()
+    private ReadOnlyMemory<byte> CreateCommand(SimulatedNode node)
     {
-        var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture));
+        var suffix = node.Level < FeatureLevel.Outcomes ? CarelessHandler.CarefulSuffix : "";
+        var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture) + suffix);
         var command = ProcessFields.Encode(CarelessHandler.Name, payload);
         return random.Below(8) switch
         {

@@ -160,8 +160,8 @@ internal static class AkkaSettings
             return;
         }
 
-        var separate = options.Runtime == NodeRuntime.Threads ? Dispatchers : options.HasStorageThread ? [GetDispatcher("storage")] : [];
-        foreach (var dispatcher in separate)
+        if (options.Runtime != NodeRuntime.Threads) return;
+        foreach (var dispatcher in Dispatchers)
             text.AppendLine(
                 CultureInfo.InvariantCulture, $"{dispatcher}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\"");
     }

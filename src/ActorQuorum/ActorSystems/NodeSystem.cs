@@ -117,9 +117,6 @@ internal sealed record NodeSystemOptions
 
     public NodeRuntime Runtime { get; init; } = NodeRuntime.Loop;
 
-    /// <summary>Whether the StorageActor gets its own thread, so that user-defined processors cannot block the other actors.</summary>
-    public bool HasStorageThread { get; init; }
-
     public LimitOptions Limits { get; init; } = new();
 
     /// <summary>The <c>akka { }</c> section of the configuration file, if any.</summary>

@@ -72,6 +72,9 @@ internal enum ProblemKind
 
     /// <summary>The node has left out a call of a handler, because an earlier process ended in it.</summary>
     ProcessorCrashed = 62,
+
+    /// <summary>A handler seems to have changed before feature level 11, while every member still executes the commands.</summary>
+    ProcessorChanged = 63,
 }
 
 /// <param name="Kind">The kind of problem.</param>

@@ -114,7 +114,7 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
     /// <summary>Whether the StorageActor waits for the snapshot that repairs a wrong state.</summary>
     public bool NeedsOtherState { get; set; }
 
-    /// <summary>The last transaction or command of a processor that this process has applied before feature level 11.</summary>
+    /// <summary>Before feature level 11, the last applied command of a processor, or conditional write after one.</summary>
     public long LastConditionIndex { get; set; }
 
     /// <summary>How far the upkeep of the index is behind. Each unit halves the rate of writes.</summary>

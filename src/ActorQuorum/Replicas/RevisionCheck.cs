@@ -26,6 +26,7 @@ internal sealed class RevisionCheck
     private readonly List<PeerMark> _ahead = [];
 
     private readonly Dictionary<MemberId, bool> _agreements = [];
+    private readonly long _replayEnd;
     private long _firstIndex = 1;
     private long _lastIndex;
     private volatile bool _isInDoubt;
@@ -33,6 +34,7 @@ internal sealed class RevisionCheck
     public RevisionCheck(RevisionNote? note, long appliedIndex, long revision, long lastLogIndex)
     {
         _note = note;
+        _replayEnd = lastLogIndex;
 
         // In a copy of a running node's files, the note can be ahead of the log.
         _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex && mark.Index <= lastLogIndex)];
@@ -136,9 +138,9 @@ internal sealed class RevisionCheck
         RevisionMark[] marks;
         lock (_gate)
         {
-            // A replay need not repeat revisions that were wrong.
+            // A replay need not repeat revisions that were wrong. An unfinished one can still turn out to be wrong.
             if (_isInDoubt) _noted.Clear();
-            else if (_toReplay.Count == 0 && Newest is { } newest && newest.Revision != _noted.LastOrDefault()?.Revision)
+            else if (_lastIndex >= _replayEnd && Newest is { } newest && newest.Revision != _noted.LastOrDefault()?.Revision)
                 _noted.Add(newest);
             if (_noted.Count > MaxNotedMarks) _noted.RemoveAt(0);
             marks = [.. _noted];

@@ -36,12 +36,11 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         return few;
     }
 
-    /// <summary>A node with processors applies commands on a thread of its own, so a processor may wait for the disk.</summary>
     public CommandResult? Write(long index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         try
         {
-            using var reads = DiskReads.Forbid(kind != CommandKind.Process);
+            using var reads = DiskReads.Forbid(true);
             return kind switch
             {
                 CommandKind.Put => Put(request),
@@ -114,13 +113,16 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
             : current.Complete(current.Prepared.Apply(Index, fields));
     }
 
-    private CommandResult Process(long index, ReadOnlyMemory<byte> request)
+    /// <summary>Executes a command from before feature level 11. A user's code must not run on the thread that the actors share.</summary>
+    private CommandResult? Process(long index, ReadOnlyMemory<byte> request)
     {
         if (ProcessFields.Read(request, out var fields) is { } malformed) return state.Refuse(malformed);
-        var run = new ProcessorRun(Index, state.Revision, processors);
-        var refusal = run.Execute(fields, index);
-        if (run.HasChanged) state.AdvanceRevision();
-        return refusal is null ? state.Answer(run.Result) : state.Refuse(refusal);
+        return current.WriteOnFork((prepared, fork) =>
+        {
+            var run = new ProcessorRun(fork, prepared.Revision, processors);
+            var refusal = run.Execute(fields, index);
+            return refusal is null ? new(null, new(run.Result.Length, run.Result), run.HasChanged) : new(refusal);
+        });
     }
 
     private Refusal? CheckShare(IKeyReader keys, ReadOnlyMemory<byte> txn) =>

@@ -25,7 +25,7 @@ public sealed class FailingHandlerTests
 
         _rig.Settle();
 
-        const string Failure = "actorquorum: the processor 'add' did not return within 5 s, and its changes were discarded";
+        const string Failure = "actorquorum: the processor 'add' did not return within 6.5 s, and its changes were discarded";
         meanwhile.ShouldBe(["1", Failure, "3", "7", "processor-hangs"]);
         Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "7");
         _rig.Calls.Count(call => call.Payload == "100").ShouldBe(1);
@@ -42,6 +42,28 @@ public sealed class FailingHandlerTests
         _rig.Call(follower, "1").ShouldBe("1");
 
         meanwhile.ShouldBe(["2", "3", "processor-hangs"]);
+    }
+
+    [Theory]
+    [InlineData(2.5)]
+    [InlineData(4)]
+    [InlineData(6)]
+    public void A_slow_handler_answers_in_time_through_a_follower_and_runs_on_each_member(double seconds)
+    {
+        _rig.Handler = (_, store, payload) =>
+        {
+            RunOutside(() => Cluster.RunFor(TimeSpan.FromSeconds(seconds)));
+            return Add(store, payload);
+        };
+        var follower = _rig.Follower;
+        var other = Cluster.Nodes.Single(node => node != follower && node != _rig.Leader);
+        Cluster.Crash(other);
+
+        _rig.Call(follower, "5").ShouldBe("5");
+
+        _rig.Settle();
+        _rig.Calls.Select(call => call.Node).ShouldBe([_rig.Leader, follower]);
+        Problems(follower).ShouldBeEmpty();
     }
 
     [Fact]
@@ -100,15 +122,18 @@ public sealed class FailingHandlerTests
         Problems(follower).ShouldBe(["processor-crashed"]);
     }
 
-    private void When(SimulatedNode where, string payload, Action action) => _rig.Handler = (node, store, number) =>
+    /// <summary>The thread of a simulated process cannot advance the time.</summary>
+    private static void RunOutside(Action action)
     {
-        var sum = Add(store, number);
-        if (node != where || number != payload) return sum;
-
-        // The thread of a simulated process cannot advance the time.
         var thread = new Thread(() => Record.Exception(action));
         thread.Start();
         thread.Join();
+    }
+
+    private void When(SimulatedNode where, string payload, Action action) => _rig.Handler = (node, store, number) =>
+    {
+        var sum = Add(store, number);
+        if (node == where && number == payload) RunOutside(action);
         return sum;
     };
 }

@@ -25,6 +25,9 @@ internal sealed class Evaluation(
 
     private const int MinPartBytes = 256;
 
+    /// <summary>A follower's caller waits for the handlers twice. Beyond this part of a request's time, that is too long.</summary>
+    private const double SlowFraction = 0.4;
+
     /// <summary>No further handler starts after this time.</summary>
     private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
 
@@ -45,14 +48,16 @@ internal sealed class Evaluation(
     public void Run()
     {
         var draft = new ProcessorDraft(state.View.Index, state.View.Revision, node.Store.Handlers);
-        var endsAt = context.Now + s_maxDuration;
+        var startedAt = context.Now;
         var sizeBytes = 0;
         foreach (var command in commands)
         {
             if (Evaluate(draft, command) is not { } outcome) return;
             Add(outcome);
             sizeBytes += outcome.CalculateSize();
-            if (sizeBytes >= MaxBytes || context.Now >= endsAt) return;
+            var duration = context.Now - startedAt;
+            _batch.IsSlow = duration > node.Options.Limits.RequestTimeout * SlowFraction;
+            if (sizeBytes >= MaxBytes || duration >= s_maxDuration) return;
         }
     }
 

@@ -14,7 +14,8 @@ internal interface IHandlerJob
 
 /// <summary>
 /// Runs all handlers of a node, one at a time. .NET cannot abort a thread. So if a handler exceeds its time, it keeps that thread, and the
-/// work continues on a new one. At most two jobs wait: one of the <see cref="ProcessorGate"/>, and one of the <see cref="OutcomeCheck"/>.
+/// work continues on a new one. At most three jobs wait: one of the <see cref="ProcessorGate"/>, and two of the
+/// <see cref="OutcomeCheck"/>.
 /// </summary>
 internal sealed class HandlerThread : IDisposable
 {
@@ -26,7 +27,7 @@ internal sealed class HandlerThread : IDisposable
     private static readonly TimeSpan s_minTimeLimit = TimeSpan.FromSeconds(5);
 
     /// <summary>The part of a request's time that remains for logging the failure of its handler.</summary>
-    private static readonly TimeSpan s_answerTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_answerTime = TimeSpan.FromMilliseconds(500);
 
     private readonly ActorHost _context;
     private readonly TimeSpan _maxTickTime;

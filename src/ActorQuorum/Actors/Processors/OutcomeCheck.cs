@@ -18,9 +18,14 @@ internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThrea
     private readonly bool _keepsCrashing = thread.Note.FatalCalls is [.., > 0, > 0];
 
     private long _checkedIndex;
-    private volatile bool _isRunning;
+    private volatile bool _isAwaited;
 
-    public bool IsRunning => _isRunning;
+    /// <summary>Whether slow handlers run on the state before their entry, while applying goes on.</summary>
+    private volatile bool _isRunningBehind;
+
+    public bool IsAwaited => _isAwaited;
+
+    public ProcessorProblems Problems => thread.Problems;
 
     /// <summary>Returns true if the next entry must wait for its handlers. <see cref="ApplyMore"/> follows them.</summary>
     public bool TryBegin(Entry entry, TimeSpan waitingSince)
@@ -40,9 +45,11 @@ internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThrea
 
         if (_keepsCrashing) thread.Problems.OnKeepsCrashing();
         if (_keepsCrashing || context.Now - waitingSince > thread.TimeLimit) return false;
-        _isRunning = true;
-        thread.Add(new Job(this, node.Store.View, batch, entry.Index));
-        return true;
+        var isAwaited = !batch.IsSlow || _isRunningBehind;
+        if (isAwaited) _isAwaited = true;
+        else _isRunningBehind = true;
+        thread.Add(new Job(this, node.Store.View, batch, entry.Index, isAwaited));
+        return isAwaited;
     }
 
     private void Compare(KeyValueView view, OutcomeBatch batch, long index)
@@ -67,13 +74,14 @@ internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThrea
         }
     }
 
-    private void OnEnded()
+    private void OnEnded(bool wasAwaited)
     {
-        _isRunning = false;
+        if (wasAwaited) _isAwaited = false;
+        else _isRunningBehind = false;
         context.Storage.Tell(ApplyMore.Instance);
     }
 
-    private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index) : IHandlerJob
+    private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index, bool isAwaited) : IHandlerJob
     {
         private readonly IDisposable? _files = view.Index.Older.Pin();
 
@@ -92,7 +100,7 @@ internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThrea
         public void End(bool hasHung)
         {
             _files?.Dispose();
-            check.OnEnded();
+            check.OnEnded(isAwaited);
         }
     }
 }

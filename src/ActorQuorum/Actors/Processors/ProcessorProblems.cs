@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Processors;
 
-/// <summary>Reports what is wrong with a node's handlers. None of it harms the data. Any thread can use this class.</summary>
+/// <summary>Reports what is wrong with a node's handlers. Any thread can use this class.</summary>
 internal sealed class ProcessorProblems(ActorHost context, Replica node)
 {
     /// <summary>How long a problem stays after the last command that showed it.</summary>
@@ -16,6 +16,11 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
         ProblemKind.ProcessorDiffers,
         $"The processor '{processor}' gives another outcome on {node.Name} than on the leader. All members store the leader's outcome.",
         "This is normal while a change is rolled out. Otherwise compare the builds, and let the handler use only its arguments."));
+
+    public void OnReplayInDoubt(long index, long revision) => ReportForAWhile(new(
+        ProblemKind.ProcessorChanged,
+        $"The conditional write in entry {index} expects revision {revision}, which its key did not get in the replay of {node.Name}.",
+        "If a handler has changed with the upgrade from 0.11, that write may be lost. Compare the keys with a backup from before."));
 
     public void OnCrashed(string processor) => ReportForAWhile(new(
         ProblemKind.ProcessorCrashed,

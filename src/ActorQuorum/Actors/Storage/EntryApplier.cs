@@ -40,6 +40,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
     private readonly ApplyBrake _brake = new(context, node, snapshots);
     private readonly StateCopy _copy = new(context, node, snapshots);
+    private readonly BareReplayCheck _replay = new(node, handlers?.Problems);
     private readonly KeyPrefetch _prefetch = new(node);
     private readonly List<OwnWrite> _ownWrites = [];
     private bool _hasSkippedEntries;
@@ -73,7 +74,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
         || _store.Values?.New.IsFull == true || IsHeld;
 
-    private bool IsHeld => _giveUps.Holds(_appliedIndex) || handlers is { IsRunning: true } || _copy.IsWaiting;
+    private bool IsHeld => _giveUps.Holds(_appliedIndex) || handlers is { IsAwaited: true } || _copy.IsWaiting;
 
     public void SetGiveUps(ImmutableArray<LoggedGiveUp> logged)
     {
@@ -310,6 +311,7 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             answerBytes += result.Payload.Length;
             _giveUps.OnApplied(entry);
             _copy.OnCommandApplied(entry);
+            _replay.OnCommandApplied(entry);
             if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _session) is { } number)
                 _ownWrites.Add(new(number, result));
         }

@@ -4,6 +4,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
@@ -54,7 +55,7 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
         if (node.Store.Level >= FeatureLevel.Outcomes) return;
         var isBare = ProcessFields.Is(command.Payload.Span);
         if (isBare) _bareIndex = Math.Max(_bareIndex, command.Index);
-        if (isBare || Command.IsTxn(command.Payload)) node.View.LastConditionIndex = command.Index;
+        if (isBare || (_bareIndex > 0 && IsConditionalWrite(command))) node.View.LastConditionIndex = command.Index;
     }
 
     /// <summary>Once no more bare commands can follow, they leave the log. Members that lack them then get a snapshot.</summary>
@@ -76,6 +77,10 @@ internal sealed class StateCopy(ActorHost context, Replica node, SnapshotTrigger
         node.View.NeedsOtherState = false;
         context.Node.Tell(new StateRepaired());
     }
+
+    private static bool IsConditionalWrite(Entry command) =>
+        Command.TryDecode(command.Payload, out var kind, out var request) && kind == CommandKind.Txn
+        && TxnFields.Parse(request, out var txn) is null && !txn.IsReadOnly;
 
     private void Want(long index)
     {

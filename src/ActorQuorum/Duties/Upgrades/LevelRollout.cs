@@ -82,6 +82,9 @@ internal sealed class LevelRollout(DutyContext context) : IDuty
     {
         if (!context.IsLeading || IsComplete) return;
         var level = _commands.SupportedLevel;
+
+        // If the replay of processors' commands stops the node, the previous release must still open the log.
+        if (_node.Storage.LastProcessIndex > 0 && !context.IsCaughtUp) level = Math.Min(level, FeatureLevel.Outcomes - 1);
         foreach (var member in context.MemberIds)
         {
             // A member that cannot be reached may come back with any release.

@@ -1,32 +1,37 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Runs;
+using Google.Protobuf;
 
 namespace ActorQuorum.Duties.Upgrades;
 
 /// <summary>
 /// Notices a handler that was changed together with an upgrade. A leader from before feature level 11 states no revision by itself. But
-/// its answer to a command has the index and the revision, so a follower with processors sends it one that changes nothing.
+/// its answer to a command has the index and the revision. So a follower with processors sends it one that only reads the latest changes.
 /// </summary>
 internal sealed class OlderLeaderCheck(DutyContext context) : IDuty
 {
-    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
-    private static readonly ReadOnlyMemory<byte> s_listAlarms = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
+    /// <summary>The values of one question come from this many of the latest revisions, and have at most this size together.</summary>
+    private const int MaxRevisions = 1024;
+    private const int MaxBytes = 256 << 10;
 
     private readonly Replica _node = context.Node;
     private long _checkedIndex;
-    private TimeSpan _nextAt;
+    private long _askedRevision;
 
     public void Tick()
     {
-        if (_node.Store.Processors.IsEmpty || context.Now < _nextAt || !_node.HasOlderLeader) return;
-        if (_node.View.LastConditionIndex <= _checkedIndex) return;
-        _nextAt = context.Now + s_period;
+        if (_node.View.LastConditionIndex <= _checkedIndex || !_node.HasOlderLeader) return;
+        var question = Command.Encode(CommandKind.Txn, AskForChanges(context.State.View), Caller.Process);
 
         // The requests of clients have higher numbers.
-        var forward = new Forward(_node.FirstNumber, RequestKind.Command, s_listAlarms, _node.Options.Limits.RequestTimeout);
+        var forward = new Forward(_node.FirstNumber, RequestKind.Command, question, _node.Options.Limits.RequestTimeout);
         _node.Peers.Send(_node.View.Core.Leader, forward);
     }
 
@@ -35,5 +40,54 @@ internal sealed class OlderLeaderCheck(DutyContext context) : IDuty
         if (message is not FromPeer(var from, ForwardReply { Result: { } result } reply)) return;
         _checkedIndex = reply.AppliedIndex;
         _node.Revisions.Compare(from, reply.AppliedIndex, result.Revision, isLeader: true);
+        if (!result.IsSuccess || !_node.HasOlderLeader) return;
+        var answers = TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses;
+        if (answers.Any(answer => Differs(answer.ResponseRange, context.State.View))) _node.Revisions.IsInDoubt = true;
+    }
+
+    private static bool Differs(RangeResponse answer, KeyValueView view)
+    {
+        // Only keys that exist here are asked for.
+        if (answer.Kvs is not [var theirs]) return true;
+        if (theirs.ModRevision <= view.Horizon.Highest) return false;
+        try
+        {
+            using var reads = DiskReads.Forbid(true);
+            return !view.Index.TryFind(theirs.Key.Span, theirs.ModRevision, out var own)
+                ? !view.WasCompactedSince
+                : own.Newest.ModRevision != theirs.ModRevision || !own.Newest.Value.Span.SequenceEqual(theirs.Value.Span);
+        }
+        catch (ValueUnavailableException)
+        {
+            return false;
+        }
+    }
+
+    private TxnRequest AskForChanges(KeyValueView view)
+    {
+        var question = new TxnRequest();
+        var after = Math.Max(_askedRevision, Math.Max(view.Revision - MaxRevisions, view.Horizon.Highest));
+        _askedRevision = view.Revision;
+        var roomBytes = MaxBytes;
+        try
+        {
+            using var reads = DiskReads.Forbid(true);
+            foreach (var change in view.Index.Runs.Changes(after + 1, KeyRange.All).Take(MaxRevisions))
+            {
+                if (!view.Index.TryFind(change.Key, out var found) || found.Newest.ModRevision != change.Revision) continue;
+                var sizeBytes = (2 * change.Key.Length) + found.Newest.ValueLength;
+                if (sizeBytes > roomBytes) continue;
+                roomBytes -= sizeBytes;
+                var range = new RangeRequest { Key = ByteString.CopyFrom(change.Key), Revision = view.Revision };
+                question.Success.Add(new RequestOp { RequestRange = range });
+                if (question.Success.Count == TxnFields.OperationLimit) break;
+            }
+        }
+        catch (ValueUnavailableException)
+        {
+            // An actor must not wait for the disk. The revision is still compared.
+        }
+
+        return question;
     }
 }

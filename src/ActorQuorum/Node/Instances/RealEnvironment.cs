@@ -83,7 +83,6 @@ internal sealed class RealEnvironment : IAsyncDisposable
             : null;
         var system = await NodeSystem.CreateAsync(described with
         {
-            HasStorageThread = services.Builder.Processors.Count > 0,
             Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
             Frames = frames,
         }, cancellationToken).ConfigureAwait(false);

@@ -45,6 +45,10 @@ internal struct CompareFields : IWireFields
 
     public readonly bool ReadsValues => _target == CompareTarget.Value;
 
+    /// <summary>The revision at which a single key must have been created or last changed. Zero for any other comparison.</summary>
+    public readonly long ExpectedRevision =>
+        _result == CompareResult.Equal && _target is (CompareTarget.Mod or CompareTarget.Create) && Interval.IsSingle ? Number : 0;
+
     private readonly bool OperandMatchesTarget => _unionField == (int)_target + FirstUnionField;
 
     private readonly long Number => OperandMatchesTarget ? _number : 0;

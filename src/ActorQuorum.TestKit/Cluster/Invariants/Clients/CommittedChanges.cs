@@ -18,13 +18,13 @@ internal sealed record CommittedChange(long Revision, string Key, string? Value,
 /// The changes that watches are expected to deliver. They are computed by comparing a store's contents before and after each
 /// committed entry. This keeps them independent of the revision history that watches read.
 /// </summary>
-internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce writes)
+internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce writes, ProcessorSet processors)
 {
     /// <summary>No watcher sees a longer key, and comparing one after each entry would be slow.</summary>
     private const int MaxWatchedKeyBytes = 64 << 10;
 
     private static readonly KeyInterval s_all = new(new byte[] { 0 }, new byte[] { 0 });
-    private readonly KeyValueStore _store = new();
+    private readonly KeyValueStore _store = new(processors: processors);
     private readonly List<CommittedChange> _all = [];
     private SortedDictionary<string, (long Revision, string Value)> _content = new(StringComparer.Ordinal);
     private int _applied;

@@ -1,0 +1,238 @@
+using ActorQuorum.Commands;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.StateMachine;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+using Google.Protobuf;
+using static ActorQuorum.TestKit.Tests.Simulation.HandlerCluster;
+
+namespace ActorQuorum.TestKit.Tests.Simulation;
+
+/// <summary>Upgrades from a release whose log holds the commands of processors without their outcomes.</summary>
+[Trait("Row", "CO-2")]
+public sealed class ProcessorUpgradeTests
+{
+    private HandlerCluster _rig = new(release: SimulatedReleases.Older);
+
+    private SimulatedCluster Cluster => _rig.Cluster;
+
+    [Fact]
+    public void A_rolling_upgrade_executes_no_old_command_again()
+    {
+        _rig.Call(_rig.Leader, "1,000");
+        _rig.Call(_rig.Leader, "5");
+        _rig.Settle();
+        _rig.Calls.Clear();
+
+        _rig.Handler = AddLeniently;
+        foreach (var node in Cluster.Nodes)
+        {
+            Cluster.HandOver(node);
+            _rig.Settle();
+            node.InstalledRelease = SimulatedReleases.Newer;
+            _rig.Restart(node);
+        }
+
+        _rig.Calls.ShouldBeEmpty();
+        Cluster.Nodes.ShouldAllBe(node => node.Level == FeatureLevel.Current && node.Content["sum"] == "5");
+    }
+
+    [Fact]
+    public void A_follower_that_is_elected_while_it_waits_for_the_copy_executes_its_log()
+    {
+        _rig.Call(_rig.Leader, "5");
+        _rig.Settle();
+        var upgraded = _rig.Follower;
+        Cluster.Drop(message => message.Kind == nameof(SnapshotOffer));
+        upgraded.InstalledRelease = SimulatedReleases.Newer;
+        Cluster.Crash(upgraded);
+        Cluster.Restart(upgraded);
+        Cluster.RunFor(TimeSpan.FromSeconds(3));
+        upgraded.Content.ShouldBeEmpty();
+
+        _rig.Leader.Actors!.HandOver(upgraded.Id);
+        _rig.Settle();
+
+        _rig.Call(upgraded, "1").ShouldBe("6");
+    }
+
+    [Fact]
+    public void A_handler_that_changes_with_the_upgrade_yields_to_the_older_leader()
+    {
+        var upgraded = _rig.Follower;
+        upgraded.InstalledRelease = SimulatedReleases.Newer;
+        upgraded.ChangedKeys.Add("sum");
+        _rig.Handler = (node, store, payload) => node == upgraded ? AddLeniently(node, store, payload) : Add(store, payload);
+        _rig.Restart(upgraded);
+
+        _rig.Call(_rig.Leader, "1,000").ShouldContain("failed");
+        _rig.Settle();
+
+        Cluster.Coverage.Repairs.ShouldBe(1);
+        upgraded.Content.ShouldBeEmpty();
+        Problems(upgraded).ShouldBe(["processor-changed"]);
+    }
+
+    [Fact]
+    public void The_members_compare_their_hashes_once_after_an_upgrade()
+    {
+        _rig.Call(_rig.Leader, "5");
+        var replies = 0;
+        Cluster.Delay(message =>
+        {
+            if (message.Kind == nameof(DigestReply)) replies++;
+            return TimeSpan.Zero;
+        });
+
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        _rig.Restart(Cluster.Nodes);
+        _rig.Settle();
+
+        replies.ShouldBe(2);
+    }
+
+    [Fact]
+    public void After_an_upgrade_old_commands_reach_neither_a_restarted_member_nor_an_empty_one()
+    {
+        _rig.Call(_rig.Leader, "5");
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        _rig.Restart(Cluster.Nodes);
+
+        foreach (var node in Cluster.Nodes) node.Builder = new();
+        _rig.Restart(Cluster.Nodes);
+        var emptied = _rig.Follower;
+        Cluster.Crash(emptied);
+        Cluster.Wipe(emptied);
+        Cluster.Restart(emptied);
+        _rig.Settle();
+
+        Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "5");
+    }
+
+    [Fact]
+    public void A_replay_that_would_change_all_members_stops()
+    {
+        _rig.Call(_rig.Leader, "1,000");
+        _rig.Call(_rig.Leader, "5");
+        _rig.Settle();
+        var former = _rig.Handler;
+
+        _rig.Handler = AddLeniently;
+        Should.Throw<GuaranteeViolationException>(() => _rig.Restart(Cluster.Nodes)).Message.ShouldContain("start the previous build");
+
+        _rig.Handler = former;
+        _rig.Restart(Cluster.Nodes);
+        Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "5");
+    }
+
+    [Fact]
+    public void A_handler_that_writes_other_values_is_refused_until_the_upgrade_is_complete()
+    {
+        var upgraded = _rig.Follower;
+        _rig.Handler = (node, store, payload) => Add(store, node.InstalledRelease == SimulatedReleases.Newer ? $"{payload}0" : payload);
+        upgraded.ChangedKeys.Add("sum");
+        Upgrade(upgraded);
+
+        _rig.Call(_rig.Leader, "5").ShouldBe("5");
+        _rig.Settle();
+
+        upgraded.Content["sum"].ShouldBe("5");
+        Problems(upgraded).ShouldBe(["processor-changed"]);
+        _rig.Call(_rig.Leader, "1").ShouldContain(upgraded.Name);
+        _rig.Call(upgraded, "1").ShouldStartWith("a handler has changed with the upgrade");
+        foreach (var node in Cluster.Nodes.Where(node => node != upgraded)) Upgrade(node);
+        _rig.Call(upgraded, "1").ShouldBe("15");
+        Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void Upgraded_followers_stop_asking_an_older_leader_when_its_clients_rest()
+    {
+        foreach (var node in Cluster.Nodes.Where(node => node != _rig.Leader).ToList()) Upgrade(node);
+        _rig.Call(_rig.Leader, "5");
+        _rig.Settle();
+        var entries = Cluster.Committed;
+
+        _rig.Settle();
+
+        Cluster.Committed.ShouldBe(entries);
+        Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_first_replay_that_would_lose_conditional_writes_stops_and_the_older_release_can_return(int nodes)
+    {
+        _rig = new(nodes, SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "1,000").ShouldContain("failed");
+        var revisions = Array.ConvertAll(["a", "b"], key => Swap(key, 0, "old"));
+        Swap("a", revisions[0], "new");
+        Swap("b", revisions[1], "new");
+        var former = _rig.Handler;
+
+        _rig.Handler = AddLeniently;
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
+            .Message.ShouldContain("upgrade with the previous handlers");
+
+        _rig.Handler = former;
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Older;
+        _rig.Restart(Cluster.Nodes);
+        Cluster.Nodes.ShouldAllBe(node => node.Content["a"] == "new" && node.Content["b"] == "new");
+    }
+
+    [Fact]
+    public void Outdated_revisions_do_not_stop_a_first_replay_and_a_single_wrong_one_is_reported()
+    {
+        _rig = new(nodes: 1, SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "5");
+        var first = Swap("a", 0, "first");
+        var second = Swap("a", first, "second");
+        Swap("a", first - 1, "lost");
+        Swap("a", first, "lost");
+        Swap("a", second + 1, "lost");
+        Swap("a", second + 1000, "lost");
+
+        StartWithoutNotes(SimulatedReleases.Newer);
+
+        _rig.Leader.Content["a"].ShouldBe("second");
+        Problems(_rig.Leader).ShouldBe(["processor-changed"]);
+    }
+
+    private void Upgrade(SimulatedNode node)
+    {
+        node.InstalledRelease = SimulatedReleases.Newer;
+        _rig.Restart(node);
+    }
+
+    /// <summary>The real older release has noted no revisions.</summary>
+    private void StartWithoutNotes(CommandSet release)
+    {
+        foreach (var node in Cluster.Nodes)
+        {
+            Cluster.Crash(node, CrashMode.ProcessOnly);
+            node.Disk.Delete(Path.Combine(node.Options.DataDirectory, RevisionNote.FileName));
+            node.InstalledRelease = release;
+        }
+
+        foreach (var node in Cluster.Nodes) Cluster.Restart(node);
+        _rig.Settle();
+    }
+
+    /// <summary>Puts a value if the key has a revision, and returns the store's revision.</summary>
+    private long Swap(string key, long revision, string value)
+    {
+        var name = ByteString.CopyFromUtf8(key);
+        var txn = new TxnRequest
+        {
+            Compare = { new Compare { Key = name, Target = Compare.Types.CompareTarget.Mod, ModRevision = revision } },
+            Success = { new RequestOp { RequestPut = new() { Key = name, Value = ByteString.CopyFromUtf8(value) } } },
+        };
+        var request = Cluster.Send(_rig.Leader, RequestKind.Command, Consistency.Linearizable, Command.Encode(CommandKind.Txn, txn));
+        _rig.Await(request);
+        return request.Result!.Revision;
+    }
+}
