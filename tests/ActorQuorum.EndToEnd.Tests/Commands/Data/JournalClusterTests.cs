@@ -44,6 +44,8 @@ public sealed class JournalClusterTests : IAsyncLifetime
         (await RefuseAsync("journal erase bob --yes --key-prefix typo")).ShouldContain("'typo' is empty");
         (await RunAsync("journal erase nobody --yes")).ShouldStartWith("'nobody' had no events");
 
+        // A repair leaves such a file.
+        await RunAsync("snapshot save", Path.Combine(First.Nodes[0].DataDirectory, "replaced.snap"));
         (await RunAsync("journal erase bob --wait --yes")).ShouldStartWith("Erased 'bob'. Events: 2. Snapshots: 0.\nThe bytes have left");
         FindFilesWith("top secret").ShouldBeEmpty();
         FindFilesWith("\u0003bob").ShouldBeEmpty();

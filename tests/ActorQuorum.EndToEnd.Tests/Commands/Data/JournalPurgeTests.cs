@@ -38,17 +38,6 @@ public sealed class JournalPurgeTests : IAsyncLifetime
         (await SendAsync(root, second)).ShouldNotBeNull();
     }
 
-    [Fact]
-    public async Task An_erasure_that_waits_deletes_the_state_that_a_repair_has_set_aside()
-    {
-        var replaced = Path.Combine(Cluster.Nodes[0].DataDirectory, "replaced.snap");
-        await CliProcess.SucceedAsync("snapshot", "save", replaced, "--endpoints", Cluster.Endpoints);
-
-        await CliProcess.SucceedAsync("journal", "erase", "bob", "--wait", "--yes", "--endpoints", Cluster.Endpoints);
-
-        File.Exists(replaced).ShouldBeFalse();
-    }
-
     private static async Task<long> MarkAsync(QuorumClient client) => RevisionAnswer.Read((await SendAsync(client, 0))!.Value);
 
     private static Task<ReadOnlyMemory<byte>?> SendAsync(QuorumClient client, long revision) =>
