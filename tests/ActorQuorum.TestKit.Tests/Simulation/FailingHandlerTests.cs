@@ -67,6 +67,41 @@ public sealed class FailingHandlerTests
     }
 
     [Fact]
+    public void A_follower_answers_before_its_own_call_if_the_command_has_waited_behind_another()
+    {
+        var follower = _rig.Follower;
+        var requests = Array.ConvertAll(["1", "2"], payload => Cluster.Enqueue(follower, "add", payload, timeoutSeconds: 7));
+        _rig.Handler = (node, store, payload) =>
+        {
+            if (node == _rig.Leader || (node == follower && payload == "2")) RunOutside(() => Cluster.RunFor(TimeSpan.FromSeconds(2.6)));
+            return Add(store, payload);
+        };
+
+        requests.Select(_rig.Await).ShouldBe(["1", "3"]);
+    }
+
+    [Fact]
+    public void A_follower_answers_later_commands_while_it_still_compares_a_slow_one()
+    {
+        var follower = _rig.Follower;
+        var meanwhile = (Answer: "", Duration: TimeSpan.Zero);
+        _rig.Handler = (node, store, payload) =>
+        {
+            if (payload == "100" && node == _rig.Leader) RunOutside(() => Cluster.RunFor(TimeSpan.FromSeconds(5)));
+            var startedAt = Cluster.Now;
+            if (payload == "100" && node == follower) RunOutside(() => meanwhile = (_rig.Call(follower, "1"), Cluster.Now - startedAt));
+            return Add(store, payload);
+        };
+
+        _rig.Call(follower, "100").ShouldBe("100");
+        _rig.Settle();
+
+        meanwhile.Answer.ShouldBe("101");
+        meanwhile.Duration.ShouldBeLessThan(TimeSpan.FromSeconds(1));
+        _rig.Calls.Where(call => call.Node == follower).Select(call => call.Payload).ShouldBe(["100", "1"]);
+    }
+
+    [Fact]
     public void A_command_that_ends_leaders_is_sent_to_only_two()
     {
         _rig = new(nodes: 5, configure: node => node with { Election = node.Election with { Priority = node.Name == "n5" ? 0 : 1 } });

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
@@ -142,7 +143,7 @@ public sealed class ProcessorUpgradeTests
         upgraded.Content["sum"].ShouldBe("5");
         Problems(upgraded).ShouldBe(["processor-changed"]);
         _rig.Call(_rig.Leader, "1").ShouldContain(upgraded.Name);
-        _rig.Call(upgraded, "1").ShouldStartWith("a handler has changed with the upgrade");
+        _rig.Call(upgraded, "1").ShouldStartWith("a handler gives other results");
         foreach (var node in Cluster.Nodes.Where(node => node != upgraded)) Upgrade(node);
         _rig.Call(upgraded, "1").ShouldBe("15");
         Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
@@ -185,22 +186,100 @@ public sealed class ProcessorUpgradeTests
     }
 
     [Fact]
-    public void Outdated_revisions_do_not_stop_a_first_replay_and_a_single_wrong_one_is_reported()
+    public void A_first_replay_stops_if_the_new_handler_refuses_an_old_command()
+    {
+        _rig = new(nodes: 1, SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "5");
+        var revision = 0L;
+        for (var count = 1; count <= 5; count++) revision = Swap("a", revision, $"{count}");
+
+        _rig.Handler = (_, _, _) => throw new ProcessorException("no longer allowed");
+
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
+    }
+
+    [Fact]
+    public void A_first_replay_stops_although_each_lost_write_cancels_the_shift()
+    {
+        _rig = new(nodes: 1, SimulatedReleases.Older);
+        foreach (var key in (string[])["a", "b"])
+        {
+            _rig.Call(_rig.Leader, "1,000");
+            Swap(key, Swap(key, 0, "old"), "new");
+            Swap($"{key}2", Swap($"{key}2", 0, "old"), "new");
+        }
+
+        _rig.Handler = AddLeniently;
+
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
+    }
+
+    [Fact]
+    public void A_first_replay_stops_if_a_key_loses_a_chain_of_writes_between_others()
+    {
+        _rig = new(nodes: 1, SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "1,000");
+        var revision = 0L;
+        for (var count = 0; count < 3; count++)
+        {
+            revision = Swap("a", revision, $"{count}");
+            for (var other = 0; other < 6; other++) Swap($"other{count}{other}", 0, "");
+        }
+
+        _rig.Handler = AddLeniently;
+
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
+    }
+
+    [Fact]
+    public void Revisions_that_no_handler_can_explain_do_not_disturb_a_first_replay()
     {
         _rig = new(nodes: 1, SimulatedReleases.Older);
         _rig.Call(_rig.Leader, "5");
         var first = Swap("a", 0, "first");
         var second = Swap("a", first, "second");
-        Swap("a", first - 1, "lost");
-        Swap("a", first, "lost");
-        Swap("a", second + 1, "lost");
-        Swap("a", second + 1000, "lost");
+        foreach (var wrong in (long[])[first, 1, second + 1, second + 2, long.MaxValue]) Swap("a", wrong, "lost");
 
         StartWithoutNotes(SimulatedReleases.Newer);
 
         _rig.Leader.Content["a"].ShouldBe("second");
-        Problems(_rig.Leader).ShouldBe(["processor-changed"]);
+        Problems(_rig.Leader).ShouldBeEmpty();
     }
+
+    [Fact]
+    public void An_operator_can_confirm_the_handlers_if_clients_have_made_revisions_up()
+    {
+        _rig = new(nodes: 1, SimulatedReleases.Older);
+        var node = _rig.Leader;
+        _rig.Call(node, "5");
+        foreach (var key in (string[])["a", "b"]) Swap(key, Swap(key, 0, "first") - 1, "lost");
+        Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
+            .Message.ShouldContain("create the empty file");
+
+        node.Disk.Open(Path.Combine(node.Options.DataDirectory, "same-handlers"), create: true).Dispose();
+        _rig.Restart(node);
+
+        (node.Content["b"], node.Level).ShouldBe(("first", FeatureLevel.Current));
+    }
+
+    [Theory]
+    [InlineData("", new string[0])]
+    [InlineData("0", new[] { "processor-changed" })]
+    public void A_first_replay_reports_a_failed_condition_on_the_value_of_a_handler(string addedDigit, string[] expected)
+    {
+        _rig = new(nodes: 1, SimulatedReleases.Older);
+        _rig.Call(_rig.Leader, "5");
+        PutIf(new() { Key = ToBytes("sum"), Target = Compare.Types.CompareTarget.Value, Value = ToBytes("5") }, "a", "written");
+
+        _rig.Handler = (_, store, payload) => Add(store, $"{payload}{addedDigit}");
+
+        // The newer release would take a snapshot, in which the simulator's own checks find the change.
+        StartWithoutNotes(SimulatedReleases.Older);
+
+        Problems(_rig.Leader).ShouldBe(expected);
+    }
+
+    private static ByteString ToBytes(string text) => ByteString.CopyFromUtf8(text);
 
     private void Upgrade(SimulatedNode node)
     {
@@ -222,14 +301,16 @@ public sealed class ProcessorUpgradeTests
         _rig.Settle();
     }
 
-    /// <summary>Puts a value if the key has a revision, and returns the store's revision.</summary>
-    private long Swap(string key, long revision, string value)
+    private long Swap(string key, long revision, string value) =>
+        PutIf(new() { Key = ToBytes(key), Target = Compare.Types.CompareTarget.Mod, ModRevision = revision }, key, value);
+
+    /// <summary>Returns the store's revision.</summary>
+    private long PutIf(Compare condition, string key, string value)
     {
-        var name = ByteString.CopyFromUtf8(key);
         var txn = new TxnRequest
         {
-            Compare = { new Compare { Key = name, Target = Compare.Types.CompareTarget.Mod, ModRevision = revision } },
-            Success = { new RequestOp { RequestPut = new() { Key = name, Value = ByteString.CopyFromUtf8(value) } } },
+            Compare = { condition },
+            Success = { new RequestOp { RequestPut = new() { Key = ToBytes(key), Value = ToBytes(value) } } },
         };
         var request = Cluster.Send(_rig.Leader, RequestKind.Command, Consistency.Linearizable, Command.Encode(CommandKind.Txn, txn));
         _rig.Await(request);

@@ -1,5 +1,8 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Upgrades;
 using ActorQuorum.Processors;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 
@@ -38,6 +41,21 @@ public sealed class RolloutTests
         foreach (var receiver in cluster.Nodes) Call(cluster, receiver).Result!.IsSuccess.ShouldBeTrue();
         Settle(cluster);
         cluster.Nodes.ShouldAllBe(node => node.Content["new"] == "3" && node.Content["old"] == "3");
+    }
+
+    [Fact]
+    public void A_command_is_held_if_the_time_for_the_members_answers_ends_during_its_admission()
+    {
+        var leader = new HandlerCluster().Leader.Actors!.Replica;
+        var now = TimeSpan.Zero;
+        var context = new DutyContext(leader, () => now += leader.Options.Election.Timeout * 0.6, _ => { });
+        context.Update(leader.View.Core);
+        var rollout = new ProcessorRollout(context);
+        rollout.Handle(new Elected());
+
+        var hold = rollout.Admit(new(RequestKind.Command, Consistency.Linearizable, default, default, null!) { Processor = "add" });
+
+        hold.ShouldNotBeNull().CanWait.ShouldBeTrue();
     }
 
     [Fact]

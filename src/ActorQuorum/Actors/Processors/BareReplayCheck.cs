@@ -15,32 +15,61 @@ namespace ActorQuorum.Actors.Processors;
 /// <param name="problems">Null if the node has no processors.</param>
 internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
 {
+    /// <summary>With this file in the data directory, the operator states that the handlers have not changed.</summary>
+    public const string ConfirmationFile = "same-handlers";
+
     /// <summary>A client can also make a revision up, so one contradiction is only reported.</summary>
     private const int ContradictionsToStop = 2;
 
+    private readonly bool _isNeeded = problems is not null && node.Storage.LastProcessIndex > 0
+        && !node.Snapshots!.Files.List(node.Options.DataDirectory).Contains(ConfirmationFile);
+
+    /// <summary>The revisions that handlers have made in this replay, but may not have made before.</summary>
+    private readonly HashSet<long> _handlerRevisions = [];
+
+    /// <summary>The revisions that transactions have expected, and that their keys did not get.</summary>
+    private readonly HashSet<long> _contradicted = [];
+
+    /// <summary>The commands that have made no revision in this replay, but may have made one before.</summary>
+    private long _missingRevisions;
+
     private long _lastRevision = node.Store.Revision;
 
-    /// <summary>Revisions up to this one cannot have shifted.</summary>
-    private long _certainRevision;
+    /// <summary>The revision before the first command of a processor, or null.</summary>
+    private long? _certainRevision;
 
-    /// <summary>The commands of processors that were replayed. Each can shift the later revisions by one.</summary>
-    private long _maxShift;
-
-    /// <summary>The revisions that were contradicted since the last one that was confirmed.</summary>
-    private readonly HashSet<long> _contradicted = [];
+    private string Root => node.Options.DataDirectory;
 
     /// <exception cref="HandlerChangedException">The replay would lose conditional writes.</exception>
     public void OnCommandApplied(Entry entry)
     {
-        if (problems is null || node.Storage.LastProcessIndex == 0 || entry.Index > node.Storage.RecoveredIndex) return;
-        if (ProcessFields.Is(entry.Payload.Span) && _maxShift++ == 0) _certainRevision = _lastRevision;
+        if (!_isNeeded || entry.Index > node.Storage.RecoveredIndex) return;
+        var revisionBefore = _lastRevision;
         _lastRevision = node.Store.Revision;
-        if (_maxShift == 0 || !Command.TryDecode(entry.Payload, out var kind, out var request) || kind != CommandKind.Txn) return;
-        if (TxnFields.Parse(request, out var txn) is not null) return;
+        var hasWritten = _lastRevision != revisionBefore;
+        if (ProcessFields.Is(entry.Payload.Span))
+        {
+            _certainRevision ??= revisionBefore;
+            if (hasWritten) _handlerRevisions.Add(_lastRevision);
+            else _missingRevisions++;
+        }
+        else if (_certainRevision is not null && Command.TryDecode(entry.Payload, out var kind, out var request) && kind == CommandKind.Txn
+            && TxnFields.Parse(request, out var txn) is null)
+        {
+            CheckAll(txn, entry.Index, hasWritten);
+        }
+    }
+
+    private void CheckAll(TxnFields txn, long index, bool hasWritten)
+    {
         try
         {
             using var reads = DiskReads.Forbid(true);
-            foreach (var compare in txn.Body.Compares) Check(compare, entry.Index);
+            foreach (var compare in txn.Body.Compares)
+            {
+                if (compare.ExpectedRevision > 0) CheckRevision(compare, index);
+                else if (!hasWritten && compare.ReadsValues && compare.Interval.IsSingle) CheckValue(compare, index);
+            }
         }
         catch (ValueUnavailableException)
         {
@@ -48,27 +77,39 @@ internal sealed class BareReplayCheck(Replica node, ProcessorProblems? problems)
         }
     }
 
-    private void Check(in CompareFields compare, long index)
+    private void CheckRevision(in CompareFields compare, long index)
     {
         var key = compare.Interval.Start.Span;
         var expected = compare.ExpectedRevision;
-        if (expected <= Math.Max(_certainRevision, node.Store.View.Horizon.Highest) || expected > _lastRevision + _maxShift) return;
-        if (FindModRevision(key, expected) == expected)
-        {
-            _contradicted.Clear();
-        }
-        else if (FindModRevision(key, expected + _maxShift) >= expected - _maxShift)
-        {
-            _contradicted.Add(expected);
-            if (_contradicted.Count >= ContradictionsToStop) throw new HandlerChangedException(index, expected);
-            problems!.OnReplayInDoubt(index, expected);
-        }
+        if (expected <= _certainRevision || expected <= node.Store.View.Horizon.Highest) return;
+        if (FindModRevision(key, expected) == expected) return;
+
+        // After one lost write, a key can lack any later revision.
+        var isNearby = FindModRevision(key, expected + _handlerRevisions.Count) >= expected - _missingRevisions;
+        if (!isNearby && _contradicted.Count == 0) return;
+        _contradicted.Add(expected);
+        if (_contradicted.Count >= ContradictionsToStop) throw new HandlerChangedException(index, expected, Root);
+        Report(index);
+    }
+
+    /// <summary>Clients often expect values that a key never had, so this cannot stop the node.</summary>
+    private void CheckValue(in CompareFields compare, long index)
+    {
+        var revision = FindModRevision(compare.Interval.Start.Span, _lastRevision);
+        if (_handlerRevisions.Contains(revision ?? 0) && !compare.Holds(node.Store.Index)) Report(index);
+    }
+
+    private void Report(long index)
+    {
+        _missingRevisions++;
+        problems!.OnReplayInDoubt(index);
     }
 
     private long? FindModRevision(ReadOnlySpan<byte> key, long revision) =>
-        node.Store.Index.TryFind(key, Math.Min(revision, _lastRevision), out var found) ? found.Newest.ModRevision : null;
+        node.Store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
 }
 
-internal sealed class HandlerChangedException(long index, long revision) : Exception(
+internal sealed class HandlerChangedException(long index, long revision, string directory) : Exception(
     $"replaying the log would lose conditional writes: entry {index} expects revision {revision}, which its key no longer gets; "
-    + "upgrade with the previous handlers of the processors, and change them afterwards (docs/operate/upgrade.md, \"Processors of 0.11\")");
+    + "upgrade with the previous handlers of the processors, and change them afterwards. "
+    + $"If they have not changed, create the empty file {Path.Combine(directory, BareReplayCheck.ConfirmationFile)}");

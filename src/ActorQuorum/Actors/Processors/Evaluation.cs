@@ -25,8 +25,8 @@ internal sealed class Evaluation(
 
     private const int MinPartBytes = 256;
 
-    /// <summary>A follower's caller waits for the handlers twice. Beyond this part of a request's time, that is too long.</summary>
-    private const double SlowFraction = 0.4;
+    /// <summary>A follower's caller waits for the handlers twice, unless that would take more than this part of its time.</summary>
+    private const double MaxWaitFraction = 0.8;
 
     /// <summary>No further handler starts after this time.</summary>
     private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
@@ -42,6 +42,9 @@ internal sealed class Evaluation(
     /// <summary>How many of the commands have an outcome. Zero if the first one needs data that cannot be read now.</summary>
     public int Count => _batch.Outcomes.Count;
 
+    /// <summary>When the oldest command has reached the gate.</summary>
+    public TimeSpan WaitingSince { get; init; }
+
     /// <summary>The commands for the log.</summary>
     public List<ReadOnlyMemory<byte>> Parts { get; private set; } = [];
 
@@ -56,8 +59,9 @@ internal sealed class Evaluation(
             Add(outcome);
             sizeBytes += outcome.CalculateSize();
             var duration = context.Now - startedAt;
-            _batch.IsSlow = duration > node.Options.Limits.RequestTimeout * SlowFraction;
-            if (sizeBytes >= MaxBytes || duration >= s_maxDuration) return;
+            if (sizeBytes < MaxBytes && duration < s_maxDuration) continue;
+            _batch.IsSlow = context.Now + duration - WaitingSince > node.Options.Limits.RequestTimeout * MaxWaitFraction;
+            return;
         }
     }
 

@@ -14,8 +14,7 @@ internal interface IHandlerJob
 
 /// <summary>
 /// Runs all handlers of a node, one at a time. .NET cannot abort a thread. So if a handler exceeds its time, it keeps that thread, and the
-/// work continues on a new one. At most three jobs wait: one of the <see cref="ProcessorGate"/>, and two of the
-/// <see cref="OutcomeCheck"/>.
+/// work continues on a new one. The <see cref="ProcessorGate"/> and the <see cref="OutcomeCheck"/> limit their own jobs.
 /// </summary>
 internal sealed class HandlerThread : IDisposable
 {

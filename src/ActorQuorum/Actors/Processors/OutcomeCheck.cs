@@ -14,14 +14,15 @@ namespace ActorQuorum.Actors.Processors;
 /// </summary>
 internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThread thread)
 {
+    /// <summary>A slow entry and those after it are compared behind the applied state, up to this number. Each keeps its view.</summary>
+    private const int MaxJobsBehind = 64;
+
     /// <summary>One crash can be a kill, or one bad command. After two in a row, the build is the likely cause.</summary>
     private readonly bool _keepsCrashing = thread.Note.FatalCalls is [.., > 0, > 0];
 
     private long _checkedIndex;
     private volatile bool _isAwaited;
-
-    /// <summary>Whether slow handlers run on the state before their entry, while applying goes on.</summary>
-    private volatile bool _isRunningBehind;
+    private int _jobsBehind;
 
     public bool IsAwaited => _isAwaited;
 
@@ -45,9 +46,10 @@ internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThrea
 
         if (_keepsCrashing) thread.Problems.OnKeepsCrashing();
         if (_keepsCrashing || context.Now - waitingSince > thread.TimeLimit) return false;
-        var isAwaited = !batch.IsSlow || _isRunningBehind;
+        var jobsBehind = Volatile.Read(ref _jobsBehind);
+        var isAwaited = jobsBehind == 0 ? !batch.IsSlow : jobsBehind >= MaxJobsBehind;
         if (isAwaited) _isAwaited = true;
-        else _isRunningBehind = true;
+        else Interlocked.Increment(ref _jobsBehind);
         thread.Add(new Job(this, node.Store.View, batch, entry.Index, isAwaited));
         return isAwaited;
     }
@@ -77,7 +79,7 @@ internal sealed class OutcomeCheck(ActorHost context, Replica node, HandlerThrea
     private void OnEnded(bool wasAwaited)
     {
         if (wasAwaited) _isAwaited = false;
-        else _isRunningBehind = false;
+        else Interlocked.Decrement(ref _jobsBehind);
         context.Storage.Tell(ApplyMore.Instance);
     }
 

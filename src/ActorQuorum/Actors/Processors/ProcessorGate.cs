@@ -135,7 +135,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         _isEvaluating = true;
         _isCurrent = true;
         var commands = _commands.Take(Evaluation.MaxCommands).Select(command => command.Proposal.Payload);
-        thread.Add(new Evaluation(context, node, thread, state, [.. commands]));
+        thread.Add(new Evaluation(context, node, thread, state, [.. commands]) { WaitingSince = _commands.Peek().AddedAt });
     }
 
     private void AppendOutcomes(Evaluation evaluation)

@@ -17,10 +17,10 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
         $"The processor '{processor}' gives another outcome on {node.Name} than on the leader. All members store the leader's outcome.",
         "This is normal while a change is rolled out. Otherwise compare the builds, and let the handler use only its arguments."));
 
-    public void OnReplayInDoubt(long index, long revision) => ReportForAWhile(new(
+    public void OnReplayInDoubt(long index) => ReportForAWhile(new(
         ProblemKind.ProcessorChanged,
-        $"The conditional write in entry {index} expects revision {revision}, which its key did not get in the replay of {node.Name}.",
-        "If a handler has changed with the upgrade from 0.11, that write may be lost. Compare the keys with a backup from before."));
+        $"The condition of entry {index} has failed in the replay of {node.Name}, and depends on old commands of processors.",
+        "If a handler has changed with the upgrade from 0.11, such writes may be lost. Compare the keys with a backup from before."));
 
     public void OnCrashed(string processor) => ReportForAWhile(new(
         ProblemKind.ProcessorCrashed,

@@ -16,7 +16,7 @@ namespace ActorQuorum.Duties.Upgrades;
 internal sealed class ProcessorRollout(DutyContext context) : IDuty
 {
     private static readonly Hold s_awaitsUpgrade = new(
-        QuorumError.UpgradeNeeded, "a handler has changed with the upgrade; retry when all members run the new release", CanWait: false);
+        QuorumError.UpgradeNeeded, "a handler gives other results than on the older members; finish the upgrade", CanWait: false);
 
     private readonly ProcessorAvailability _availability = new(
         context.Node.Store.Processors, context.Node.Options.Election.Timeout,
@@ -61,10 +61,11 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
     {
         if (request.Processor is not { } processor) return null;
         if (_hasChangedHandlers && context.State.View.Level < FeatureLevel.Outcomes) return s_awaitsUpgrade;
-        if (!context.IsLeading || _availability.Admits(processor, context.Now, out var rejection)) return null;
+        var now = context.Now;
+        if (!context.IsLeading || _availability.Admits(processor, now, out var rejection)) return null;
         return new(
             QuorumError.UnknownProcessor,
-            rejection ?? ProcessorRefusal.NoAnswer(processor, _availability.GetPendingMembers(context.Now)),
+            rejection ?? ProcessorRefusal.NoAnswer(processor, _availability.GetPendingMembers(now)),
             CanWait: rejection is null);
     }
 
