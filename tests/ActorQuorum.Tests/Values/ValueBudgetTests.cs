@@ -26,10 +26,11 @@ public sealed class ValueBudgetTests
     {
         var rig = new ValueRig(processors: new([KeyValuePair.Create<string, ProcessorHandler>("last", Last)]));
         rig.Fill(keys: 20);
+        var readBefore = rig.Files.ReadBytes;
 
         var result = rig.Apply(ProcessFields.Encode("last", []))!;
 
-        (result.Payload.Length, rig.BytesReadWhileApplying).ShouldBe((1000, 1000));
+        (result.Payload.Length, rig.Files.ReadBytes - readBefore, rig.BytesReadWhileApplying).ShouldBe((1000, 1000, 0));
 
         static Bytes Last(ProcessorTransaction store, Bytes payload) => store.Range(StoreRange.All)[19].Value;
     }
