@@ -9,6 +9,7 @@ internal sealed class ReloadedFiles<T>
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(1);
 
+    private readonly Lock _gate = new();
     private readonly string[] _paths;
     private readonly Func<T> _read;
     private readonly Action<Exception?> _onReload;
@@ -36,30 +37,38 @@ internal sealed class ReloadedFiles<T>
     {
         get
         {
-            var checkedAt = Volatile.Read(ref _checkedAt);
-            if (_time.GetElapsedTime(checkedAt) >= CheckPeriod
-                && Interlocked.CompareExchange(ref _checkedAt, _time.GetTimestamp(), checkedAt) == checkedAt)
-            {
-                ReloadIfChanged();
-            }
-
+            if (IsCheckDue) ReloadIfChanged();
             return _value;
         }
     }
 
+    private bool IsCheckDue => _time.GetElapsedTime(Volatile.Read(ref _checkedAt)) >= CheckPeriod;
+
+    /// <summary>Other callers wait for the check. The old value can be hours old, and could admit a certificate that is revoked.</summary>
     private void ReloadIfChanged()
     {
-        var states = ReadStates();
-        if (states.AsSpan().SequenceEqual(_states)) return;
-        _states = states;
+        lock (_gate)
+        {
+            if (!IsCheckDue) return;
+            var states = ReadStates();
+            var hasChanged = !states.AsSpan().SequenceEqual(_states);
+            _states = states;
+            var failure = hasChanged ? TryReload() : null;
+            Volatile.Write(ref _checkedAt, _time.GetTimestamp());
+            if (hasChanged) _onReload(failure);
+        }
+    }
+
+    private Exception? TryReload()
+    {
         try
         {
             _value = _read();
-            _onReload(null);
+            return null;
         }
         catch (Exception e) when (CertificateFile.IsUnreadable(e))
         {
-            _onReload(e);
+            return e;
         }
     }
 

@@ -31,6 +31,30 @@ public sealed class ReloadedFilesTests : IDisposable
     }
 
     [Fact]
+    public void A_caller_during_a_reload_gets_the_new_value()
+    {
+        ReloadedFiles<string>? files = null;
+        string? seen = null;
+        var other = new Thread(() => seen = files!.Current);
+        files = new([_path], ReadBesideOther, _ => { }, _time);
+        File.WriteAllText(_path, "newer");
+        _time.Advance(s_checkPeriod);
+
+        files.Current.ShouldBe("newer");
+
+        other.Join();
+        seen.ShouldBe("newer");
+
+        string ReadBesideOther()
+        {
+            if (files is null) return Read();
+            other.Start();
+            SpinWait.SpinUntil(() => !other.IsAlive || other.ThreadState.HasFlag(ThreadState.WaitSleepJoin));
+            return Read();
+        }
+    }
+
+    [Fact]
     public void A_broken_file_keeps_the_old_value_and_is_reported_once()
     {
         var files = Open();

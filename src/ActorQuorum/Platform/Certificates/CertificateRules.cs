@@ -21,14 +21,18 @@ internal sealed class CertificateRules(
     /// <summary>Returns why a certificate with a valid chain is refused, or null.</summary>
     public string? Check(X509Certificate2 certificate, X509Chain? chain)
     {
-        if (revoked is not null && ListPath(certificate, chain).FirstOrDefault(revoked.Contains) is { } listed)
+        if (FindRevoked(certificate, chain) is { } listed)
             return $"its certificate is revoked: {section}.revocation-list has the serial number {listed.SerialNumber}";
         var isAllowed = (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
         return isAllowed ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
     }
 
-    private static IEnumerable<X509Certificate2> ListPath(X509Certificate2 certificate, X509Chain? chain) =>
-        (chain?.ChainElements.Select(element => element.Certificate) ?? []).Prepend(certificate);
+    private X509Certificate2? FindRevoked(X509Certificate2 certificate, X509Chain? chain)
+    {
+        if (revoked is null) return null;
+        X509Certificate2[] path = [certificate, .. chain?.ChainElements.Skip(1).Select(element => element.Certificate) ?? []];
+        return path.Where((each, at) => revoked.Contains(each, issuer: path.ElementAtOrDefault(at + 1))).FirstOrDefault();
+    }
 
     /// <summary>A subject with several common names must have only allowed ones, because one of them becomes the user.</summary>
     private bool HasAllowedName(X509Certificate2 certificate)
