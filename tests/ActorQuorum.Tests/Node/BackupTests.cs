@@ -120,6 +120,37 @@ public sealed class BackupTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task A_backup_that_cannot_be_deleted_keeps_no_other_from_going()
+    {
+        var folder = new BackupFolder(Folder, "local", "n1")
+        {
+            DeleteFile = path => File.Delete(path.Contains("Z_2_", StringComparison.Ordinal) ? throw new IOException("held") : path),
+        };
+        Directory.CreateDirectory(Folder);
+        for (var revision = 1; revision <= 3; revision++)
+            await File.WriteAllTextAsync(folder.Name(_time.GetUtcNow(), revision, 1).Path, "");
+
+        folder.Prune(keep: 1, revision: 3, incarnation: 1).ShouldBe(["held"]);
+
+        folder.List().Select(backup => backup.Revision).ShouldBe([2, 3], ignoreOrder: true);
+    }
+
+    [Fact]
+    public async Task Backups_that_are_gone_are_a_problem_until_one_returns()
+    {
+        await NextBackupAsync(Start());
+        var backup = Files.ShouldHaveSingleItem();
+        var elsewhere = Path.Combine(_root.FullName, "moved");
+
+        File.Move(backup, elsewhere);
+        await TickUntilAsync(() => Problem is not null);
+
+        Problem!.Description.ShouldContain("are gone");
+        File.Move(elsewhere, backup);
+        await TickUntilAsync(() => Problem is null);
+    }
+
+    [Fact]
     public async Task A_restart_replaces_a_damaged_backup()
     {
         var backups = Start(keep: 1);

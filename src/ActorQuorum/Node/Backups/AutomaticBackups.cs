@@ -17,8 +17,10 @@ internal sealed class AutomaticBackups
 #pragma warning restore CA1001
 {
     private const string Remedy = "The node's log has the details. Check the backup settings. The node tries again by itself.";
+    private const string GoneRemedy = "Put them back, or restart the node to take a new one. To move backups away, use backup.command.";
 
     private static readonly TimeSpan s_tick = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_lookPeriod = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_firstRetry = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_maxRetry = TimeSpan.FromMinutes(15);
 
@@ -40,6 +42,8 @@ internal sealed class AutomaticBackups
     private StoredBackup? _undelivered;
 
     private volatile string? _failure;
+    private volatile bool _isFolderEmpty;
+    private TimeSpan _nextLookAt;
     private long _failureCount;
 
     /// <summary>When the newest backup was begun, since the start of the node. It is negative for an earlier one.</summary>
@@ -115,12 +119,28 @@ internal sealed class AutomaticBackups
         while (true)
         {
             await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
+            await LookAtFolderAsync().ConfigureAwait(false);
             var isDue = !(Age < Period);
             if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
             var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : DeliverAsync()).ConfigureAwait(false);
             retryAt = isDone ? Now : Now + Min(retryPause, Period);
             retryPause = isDone ? s_firstRetry : Min(2 * retryPause, s_maxRetry);
             Report(getReplica().View.Problems);
+        }
+    }
+
+    /// <summary>A command may move each backup away. So may another program, and a new backup would then follow every look.</summary>
+    private async Task LookAtFolderAsync()
+    {
+        if (_command is not null || _newestAt is null || Now < _nextLookAt) return;
+        _nextLookAt = Now + s_lookPeriod;
+        try
+        {
+            _isFolderEmpty = (await RunOnThreadAsync(_folder.List).ConfigureAwait(false)).Count == 0;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            _isFolderEmpty = true;
         }
     }
 
@@ -177,6 +197,7 @@ internal sealed class AutomaticBackups
         }
 
         _newestAt = new(begunAt);
+        _isFolderEmpty = false;
         _undelivered = backup;
         await DeliverAsync().ConfigureAwait(false);
     }
@@ -186,7 +207,8 @@ internal sealed class AutomaticBackups
         // This matters only if backup.keep was lowered to make room.
         _folder.Prune(_options.Backup.Keep, replica.View.State.View.Revision, replica.Storage.Incarnation);
         var backup = _writer.Write(snapshot, replica, _stop.Token);
-        _folder.Prune(_options.Backup.Keep, backup.Revision, backup.Incarnation);
+        foreach (var error in _folder.Prune(_options.Backup.Keep, backup.Revision, backup.Incarnation))
+            _log.LogWarning("{Node} cannot delete an old backup: {Reason} Delete it yourself.", _options.Name, error);
         return backup;
     }
 
@@ -204,7 +226,8 @@ internal sealed class AutomaticBackups
             : Age > (2 * Period) + s_firstRetry ? $"The newest backup of {_options.Name} is more than twice as old as backup.period."
             : Age is null && Now > Min(Period, s_maxRetry) + s_firstRetry ? $"{_options.Name} has no backup yet."
             : null;
-        if (description is null) problems.Clear(ProblemKind.BackupOverdue);
-        else problems.Set(new(ProblemKind.BackupOverdue, description, Remedy));
+        if (description is not null) problems.Set(new(ProblemKind.BackupOverdue, description, Remedy));
+        else if (!_isFolderEmpty) problems.Clear(ProblemKind.BackupOverdue);
+        else problems.Set(new(ProblemKind.BackupOverdue, $"The backups of {_options.Name} are gone from {_folder.Directory}.", GoneRemedy));
     }
 }

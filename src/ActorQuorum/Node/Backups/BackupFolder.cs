@@ -16,6 +16,9 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
 
     public string Directory { get; } = Path.GetFullPath(directory);
 
+    /// <summary>Only tests replace this.</summary>
+    public Action<string> DeleteFile { get; init; } = File.Delete;
+
     /// <summary>Where a backup is written and verified. The next attempt replaces what a crash has left there.</summary>
     public string PartPath => Path.Combine(Directory, $"{_prefix}next.part");
 
@@ -38,11 +41,25 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     /// not push out the full backups with empty ones. So a backup above the store's revision neither counts nor goes, and neither does
     /// the last one of an earlier data directory.
     /// </summary>
-    public void Prune(int keep, long revision, ulong incarnation)
+    /// <returns>The errors for the files that could not be deleted.</returns>
+    public List<string> Prune(int keep, long revision, ulong incarnation)
     {
         var all = List().OrderByDescending(backup => (backup.Incarnation == incarnation, backup.Revision, backup.Time)).ToList();
         var lastOfEarlier = all.Where(backup => backup.Incarnation != incarnation).DistinctBy(backup => backup.Incarnation).Take(keep);
-        foreach (var old in all.Except(lastOfEarlier).Where(backup => backup.Revision <= revision).Skip(keep)) File.Delete(old.Path);
+        List<string> errors = [];
+        foreach (var old in all.Except(lastOfEarlier).Where(backup => backup.Revision <= revision).Skip(keep))
+        {
+            try
+            {
+                DeleteFile(old.Path);
+            }
+            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+            {
+                errors.Add(e.Message);
+            }
+        }
+
+        return errors;
     }
 
     private static string Escape(string name) => Uri.EscapeDataString(name).Replace("_", "%5F", StringComparison.Ordinal);
