@@ -52,6 +52,24 @@ internal static class CertificateFile
         return SslStreamCertificateContext.Create(leaf, chain, offline: true);
     }
 
+    /// <summary>Whether a file has a private key that needs a password. A damaged file does not count.</summary>
+    public static bool IsEncrypted(string path)
+    {
+        const int InvalidPassword = unchecked((int)0x80070056);
+        try
+        {
+            var content = Read(path);
+            var text = ToText(content);
+            if (IsPem(text)) return text.Contains("-----BEGIN ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal);
+            X509CertificateLoader.LoadPkcs12(content, password: null).Dispose();
+            return false;
+        }
+        catch (Exception e) when (IsUnreadable(e))
+        {
+            return e.HResult == InvalidPassword;
+        }
+    }
+
     /// <summary>Returns when a certificate or one of its intermediate certificates expires.</summary>
     public static DateTime GetEnd(this SslStreamCertificateContext certificate) =>
         certificate.IntermediateCertificates.Append(certificate.TargetCertificate).Min(each => each.NotAfter);

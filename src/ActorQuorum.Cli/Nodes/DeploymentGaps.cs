@@ -3,6 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Platform;
 using ActorQuorum.RoleScripting;
+using ActorQuorum.Tls;
 using Akka.Configuration;
 
 namespace ActorQuorum.Cli.Nodes;
@@ -13,25 +14,33 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 internal static class DeploymentGaps
 {
-    private static readonly string[] s_peerFiles = ["certificate.path", "certificate.key", "authority.path"];
+    private static readonly string[] s_peerFiles = ["certificate.path", "certificate.key", "authority.path", "revocation-list"];
+
+    /// <summary>These settings are refused without TLS.</summary>
+    private static readonly string[] s_peerRules = ["min-version", "cipher-suites", "allowed-common-names", "allowed-hostnames"];
 
     /// <summary>Adds a warning for each gap, and returns settings that can be checked despite them.</summary>
     public static NodeOptions Excuse(NodeOptions options, List<string> warnings)
     {
         var tls = options.Server.Tls;
-        (string, string?)[] certificates = [("certificate", tls?.Certificate), ("key", tls?.Key), ("authority", tls?.Authority)];
-        if (LacksFile(warnings, "server.tls", certificates, ValidateReadable))
+        (string, string?)[] certificates =
+            [("certificate", tls?.Certificate), ("key", tls?.Key), ("authority", tls?.Authority), ("revocation-list", tls?.RevocationList)];
+        if (LacksFile(warnings, "server.tls", certificates, path => ValidateReadable(path, tls?.Password)))
             options = options with { Server = options.Server with { Tls = null } };
 
         (string, string?)[] scripts = [("on-leader", options.Roles.OnLeader), ("on-follower", options.Roles.OnFollower)];
         if (LacksFile(warnings, "roles", scripts, ScriptCheck.ValidateUsable))
             options = options with { Roles = options.Roles with { OnLeader = null, OnFollower = null } };
 
+        if (LacksFile(warnings, "backup", [("command", options.Backup.Command)], ScriptCheck.ValidateUsable))
+            options = options with { Backup = options.Backup with { Command = null } };
+
         const string PeerTls = "akka.remote.socket.tls";
         var peerFiles = s_peerFiles.Select(key => (key, (string?)options.Akka.GetString($"{PeerTls}.{key}", null)));
-        if (LacksFile(warnings, PeerTls, peerFiles, ValidateReadable))
+        var peerPassword = options.Akka.GetString($"{PeerTls}.certificate.password", null);
+        if (LacksFile(warnings, PeerTls, peerFiles, path => ValidateReadable(path, peerPassword)))
         {
-            var noFiles = string.Concat(s_peerFiles.Select(key => $"{PeerTls}.{key} = \"\"\n"));
+            var noFiles = string.Concat(s_peerFiles.Concat(s_peerRules).Select(key => $"{PeerTls}.{key} = \"\"\n"));
             var withoutTls = ConfigurationFactory.ParseString($"{noFiles}{AkkaSection.TlsKey} = off").WithFallback(options.Akka);
             options = options with { Akka = withoutTls, HasInsecurePeers = options.HasInsecurePeers || AkkaSection.HasTls(options.Akka) };
         }
@@ -66,12 +75,12 @@ internal static class DeploymentGaps
         return warnings.Count > before;
     }
 
-    private static string? ValidateReadable(string path)
+    private static string? ValidateReadable(string path, string? password)
     {
         try
         {
             File.OpenHandle(path).Dispose();
-            return null;
+            return string.IsNullOrEmpty(password) && CertificateFile.IsEncrypted(path) ? "needs a password, which is not set here." : null;
         }
         catch (Exception e) when (e is UnauthorizedAccessException or IOException)
         {

@@ -1,4 +1,6 @@
+using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Platform.Certificates;
 
 namespace ActorQuorum.EndToEnd.Tests.Settings;
 
@@ -57,6 +59,25 @@ public sealed class ConfigCheckTests
 
         check.ExitCode.ShouldBe(exitCode, check.Errors);
         check.Errors.Split("does not exist on this machine").Length.ShouldBe(5, check.Errors);
+    }
+
+    [Theory]
+    [InlineData("actorquorum.server.tls.certificate = \"PFX\"", "needs a password")]
+    [InlineData("actorquorum.backup { directory = backups, command = missing.sh }", "backup.command")]
+    [InlineData(
+        "akka.remote.socket.tls { enabled = on, certificate.path = missing.crt, authority.path = missing.crt, min-version = 1.3, "
+        + "allowed-common-names = [n1], revocation-list = missing.crl }",
+        "revocation-list")]
+    public async Task What_only_the_service_has_is_refused_only_by_a_strict_check(string settings, string warning)
+    {
+        await using var cluster = new RealCluster(1);
+        var file = cluster.Nodes[0].ConfigFile;
+        using var authority = DevelopmentAuthority.Create("test", DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+        await File.WriteAllBytesAsync($"{file}.pfx", authority.Certificate.Export(X509ContentType.Pkcs12, "secret"));
+        await File.AppendAllTextAsync(file, settings.Replace("PFX", $"{file.Replace('\\', '/')}.pfx", StringComparison.Ordinal));
+
+        (await CliProcess.SucceedAsync("config", "check", "-c", file)).Errors.ShouldContain(warning);
+        (await CliProcess.RunAsync("config", "check", "-c", file, "--strict")).ExitCode.ShouldBe(2);
     }
 
     [Fact]
