@@ -1,5 +1,8 @@
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 
@@ -12,6 +15,8 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
     /// <summary>Twice the time for which a member must be ready before it gets the leadership.</summary>
     private const int StableTimeouts = 20;
 
+    private static readonly ReadOnlyMemory<byte> s_noChange = Command.Encode(CommandKind.Txn, new TxnRequest());
+
     /// <summary>A member with little disk space does not ask for the leadership.</summary>
     private int Highest => cluster.Members
         .Where(node => cluster.Voters.Contains(node.Name) && node.Actors!.View.DiskSpace == DiskSpace.Enough)
@@ -22,8 +27,14 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
     public void Require()
     {
         for (var deadline = cluster.Now + TimeSpan.FromSeconds(WithinSeconds); !IsLedByBest; cluster.RunFor(TimeSpan.FromSeconds(1)))
-            if (cluster.Now > deadline)
-                throw Violation($"no voter with priority {Highest} leads after {WithinSeconds} s");
+        {
+            if (cluster.Now > deadline) throw Violation($"no voter with priority {Highest} leads after {WithinSeconds} s");
+
+            // Only a fast write shows that a slow disk has recovered, and the clients have stopped.
+            if (cluster.Leader is { } writer && cluster.Members.Any(node => node.Core.SlowDisk is not null))
+                cluster.Send(writer, RequestKind.Command, Consistency.Linearizable, s_noChange);
+        }
+
         var leader = cluster.RunUntilLeader();
         var term = leader.Term;
 
