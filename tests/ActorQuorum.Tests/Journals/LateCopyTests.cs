@@ -6,10 +6,11 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Journals;
 
-/// <summary>A second copy of a write arrives after its id's bytes have left the files.</summary>
+/// <summary>An erased id's bytes must not return to the files, for example with a second copy of a write.</summary>
 public sealed class LateCopyTests
 {
     private const string Secret = "top secret";
@@ -39,6 +40,20 @@ public sealed class LateCopyTests
             if (variant == "forgotten result") copy.Error.ShouldBe(EtcdErrors.SessionExpired);
             else copy.Revision.ShouldBe(first.Revision);
         }
+
+        FindSecret().ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_power_loss_brings_no_purged_file_back()
+    {
+        _cluster.RunUntil(() => _cluster.Nodes.All(node => node.Level == FeatureLevel.Current), "the level has risen");
+        Send(Append("alice", Secret.PadRight(5000)), number: 0, _cluster.Nodes[0]);
+        foreach (var node in _cluster.Nodes) node.Actors!.Export(new(export => export.Dispose(), (_, _) => { }));
+        _cluster.RunUntil(() => FindSecret().Any(path => path.EndsWith(".val", StringComparison.Ordinal)), "a value file has the event");
+        _cluster.Run(program => EraseAsync(program.Store));
+
+        foreach (var node in _cluster.Nodes) _cluster.Crash(node, CrashMode.LoseUnsynced);
 
         FindSecret().ShouldBeEmpty();
     }

@@ -97,6 +97,11 @@ internal sealed class FilePurger
                 hasOldSegment = log.HasSegmentUpTo(old.LastSegment);
                 hasOtherFiles = !TryDeleteReplacedState() || HasSnapshotUpTo(old.LastIndex)
                     || _node.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
+                if (hasOldSegment || hasOtherFiles) return;
+
+                // A power loss would bring deleted files back. The log flushes its own deletions.
+                _node.Store.Values?.Files.FlushDirectory();
+                _disk.Snapshots.Files.FlushDirectory(_disk.Snapshots.Directory);
             },
             () =>
             {

@@ -71,6 +71,12 @@ internal sealed class ValueFiles : IDisposable
     /// <summary>The directory is created with its first file, so this asks for the space of the data directory.</summary>
     public long GetFreeBytes() => _fileSystem.GetFreeBytes(Path.GetDirectoryName(_directory)!);
 
+    /// <summary>Makes the deletions durable. The directory is created with its first file.</summary>
+    public void FlushDirectory()
+    {
+        if (Volatile.Read(ref _lastNumber) > 0) _fileSystem.FlushDirectory(_directory);
+    }
+
     /// <summary>Lists the numbers of the files in the directory. It includes those that another program keeps from being deleted.</summary>
     public IEnumerable<int> ListDirectory() => _fileSystem.ListIfExists(_directory).Select(ParseNumber).OfType<int>();
 
