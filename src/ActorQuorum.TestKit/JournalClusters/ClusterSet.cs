@@ -22,6 +22,7 @@ internal sealed class ClusterSet
 
     private readonly Dictionary<int, SimulatedNode> _restored = [];
     private readonly List<ProgramProcess> _started = [];
+    private int _stops;
 
     public ClusterSet(SimulationOptions options)
     {
@@ -47,7 +48,20 @@ internal sealed class ClusterSet
     /// <summary>Starts a program that repeats a step. After an error of the store it starts the step again, as an actor would.</summary>
     /// <param name="name">The name in traces.</param>
     /// <param name="begin">Runs at each start of the program, and returns the step.</param>
-    public void Start(string name, Func<JournalProgram, Func<Task>> begin) => Programs.Start(name, async (program, _) =>
+    public void Start(string name, Func<JournalProgram, Func<Task>> begin)
+    {
+        // A program that has crashed shortly before StopPrograms is restarted after it.
+        var stops = _stops;
+        Programs.Start(name, (program, _) => stops == _stops ? RepeatAsync(program, begin) : Task.CompletedTask);
+    }
+
+    public void StopPrograms()
+    {
+        _stops++;
+        foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
+    }
+
+    private async Task RepeatAsync(ProgramProcess program, Func<JournalProgram, Func<Task>> begin)
     {
         _started.Add(program);
         var step = begin(new(this, program));
@@ -63,11 +77,6 @@ internal sealed class ClusterSet
                 // The next step begins with a recovery.
             }
         }
-    });
-
-    public void StopPrograms()
-    {
-        foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
     }
 
     private static SimulatedCluster Create(Simulation simulation, string name, ulong seed)
