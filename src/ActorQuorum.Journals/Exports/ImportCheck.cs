@@ -107,7 +107,15 @@ internal sealed class ImportCheck(ChainReader reader)
         var stored = id.Place.Record;
         var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;
         if (writer == 0) return id.Record is null;
-        if (stored.DeletedTo < stored.Head) return await reader.HasAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext();
+        if (stored.DeletedTo < stored.Head)
+        {
+            if (!await reader.HasAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext()) return false;
+
+            // A tool may have deleted the event meanwhile, which leaves no mark.
+            stored = (await reader.FindAsync(id.Place.Id, cancellationToken).AnyContext()).Record;
+            if (stored.DeletedTo < id.Head) return true;
+        }
+
         return writer == stored.DeletedWriter || writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 };
     }
 

@@ -108,10 +108,18 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
             return place.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
         }
 
+        var isFound = false;
         await foreach (var page in ReadAsync(place.Id, chain, cancellationToken).AnyContext())
-            if (page.Exists(wanted.Contradicts))
-                return false;
-        return true;
+        {
+            if (page.Exists(wanted.Contradicts)) return false;
+            isFound |= page.Count > 0;
+        }
+
+        if (isFound) return true;
+
+        // A missing event contradicts nothing. If it was deleted since the record was read, the record now has its mark.
+        var latest = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
+        return !latest.IsErasing && wanted.IsIn(latest) != false;
     }
 
     /// <summary>Returns the offset of an event within its cluster, or null if it is deleted or damaged.</summary>

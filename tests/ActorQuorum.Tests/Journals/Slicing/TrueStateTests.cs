@@ -101,6 +101,27 @@ public sealed class TrueStateTests : ActorsRig
         Task ImportAsync() => new JournalImport(tool.Journal, tool.Snapshots, () => items).RunAsync(default);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_import_continues_no_other_life_whose_events_are_deleted_during_its_check(bool isDeletedByActor)
+    {
+        var former = await PersistAsync(1, 2);
+        await former.SnapshotAsync(keptEvents: 0);
+        await former.PersistAsync([1, 2, 3]);
+        var tool = Connect();
+        var items = await new JournalExport(tool.Journal, tool.Snapshots).ReadIdAsync(Id, default).ToListAsync();
+        await tool.EraseAsync(Id, default);
+        var actor = await PersistAsync(8, 9);
+        var check = new ImportCheck(new(tool.Journal, isUrgent: false));
+        await check.AddAsync(items, default);
+
+        if (isDeletedByActor) await actor.SnapshotAsync(keptEvents: 0);
+        else await new IdDeleter(tool.Journal, Id, actor: null).DeleteAsync(2, mayExceed: null, default);
+
+        (await Should.ThrowAsync<InvalidLineException>(() => check.FinishAsync(default))).Message.ShouldContain("does not continue");
+    }
+
     [Fact]
     public async Task A_restore_that_loses_a_snapshot_under_its_own_prefix_fails_the_recovery()
     {
