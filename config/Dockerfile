@@ -28,6 +28,6 @@ VOLUME /var/lib/actorquorum
 EXPOSE 2391 7101
 
 # aq finds the node through the container's variables.
-HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["aq", "health"]
+HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["aq", "health", "--ready"]
 ENTRYPOINT ["aq"]
 CMD ["run"]

@@ -43,9 +43,9 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
-      - { series: 'actorquorum_leader_present{job="actorquorum", instance="a"}', values: 1 0 1 0x10 }
-      - { series: 'actorquorum_peer_connected{job="actorquorum", instance="a", peer="n2"}', values: 1 1 1 0x10 }
-      - { series: 'actorquorum_peer_connected{job="actorquorum", instance="b", peer="n3"}', values: 1x13 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="no-quorum"}', values: 0 1 0 1x10 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="member-unreachable"}', values: 0 0 0 1x10 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="member-unreachable"}', values: 0x13 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 1m
@@ -60,8 +60,8 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
-      - { series: 'actorquorum_proven{job="actorquorum", instance="a"}', values: 0x20 }
-      - { series: 'actorquorum_proven{job="actorquorum", instance="b"}', values: 0x5 1x15 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="cannot-vote"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="cannot-vote"}', values: 1x5 0x15 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 10m
@@ -89,9 +89,8 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
-      - { series: 'actorquorum_disk_full{job="actorquorum", instance="a"}', values: 0x15 1x15 }
-      - { series: 'actorquorum_state_size_bytes{job="actorquorum", instance="a"}', values: 80x15 95x15 }
-      - { series: 'actorquorum_state_quota_bytes{job="actorquorum", instance="a"}', values: 100x30 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="disk-full"}', values: 0x15 1x15 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="store-near-memory-quota"}', values: 0x15 1x15 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 15m
@@ -135,14 +134,11 @@ tests:
           - { labels: '{alertname="ActorQuorumUpkeepBlocked", instance="a", severity="critical"}', value: 1 }
           - { labels: '{alertname="ActorQuorumIndexBacklog", instance="b", severity="warning"}', value: 1 }
 
-  - name: one store nears its disk quota, and another has none, but finds damage
+  - name: one store nears its disk quota, and another finds damage
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
-      - { series: 'actorquorum_store_size_bytes{job="actorquorum", instance="a"}', values: 80x15 95x15 }
-      - { series: 'actorquorum_disk_quota_bytes{job="actorquorum", instance="a"}', values: 100x30 }
-      - { series: 'actorquorum_store_size_bytes{job="actorquorum", instance="b"}', values: 95x30 }
-      - { series: 'actorquorum_disk_quota_bytes{job="actorquorum", instance="b"}', values: 0x30 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="store-near-disk-quota"}', values: 0x15 1x15 }
       - { series: 'actorquorum_values_damaged_total{job="actorquorum", instance="b"}', values: 0x20 3x10 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
@@ -184,15 +180,34 @@ tests:
           - { labels: '{alertname="ActorQuorumProcessorFails", instance="d"}', value: 1 }
           - { labels: '{alertname="ActorQuorumProcessorChanged", instance="d"}', value: 1 }
 
+  - name: coming outages are alerts, but an upgrade gets an hour
+    interval: 1m
+    input_series:
+      - { series: 'up{job="actorquorum", instance="a"}', values: 1x70 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="no-spare-voter"}', values: 1x70 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="withdrawn"}', values: 1x70 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="corrupt"}', values: 1x70 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="certificate-expiring"}', values: 1x70 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="upgrade-unfinished"}', values: 1x70 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumNoSpareVoter"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumMemberOutOfService"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumCorrupt"}', value: 1 }
+          - { labels: '{alertname="ActorQuorumCertificates"}', value: 1 }
+      - expr: count by (alertname) (ALERTS{alertstate="firing", kind="upgrade-unfinished"})
+        eval_time: 61m
+        exp_samples:
+          - { labels: '{alertname="ActorQuorumMembersDiffer"}', value: 1 }
+
   - name: one disk is slow
     interval: 1m
     input_series:
       - { series: 'up{job="actorquorum", instance="a"}', values: 1x40 }
-      - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="a", le="0.25"}', values: 0+90x20 }
-      - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="a", le="0.5"}', values: 0+100x20 }
-      - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="a", le="+Inf"}', values: 0+100x20 }
-      - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="b", le="0.25"}', values: 0+100x20 }
-      - { series: 'actorquorum_log_fsync_duration_seconds_bucket{job="actorquorum", instance="b", le="+Inf"}', values: 0+100x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="a", kind="slow-flushes"}', values: 1x20 }
+      - { series: 'actorquorum_problem{job="actorquorum", instance="b", kind="slow-flushes"}', values: 0x20 }
     promql_expr_test:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 15m

@@ -40,7 +40,7 @@ groups:
           description: Look for pods that are pending, and check that the job's name contains actorquorum.
 
       - alert: ActorQuorumNoLeader
-        expr: actorquorum_leader_present == 0
+        expr: actorquorum_problem{kind=~"no-quorum|no-leader"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -48,20 +48,60 @@ groups:
           description: Check that a majority of the members is running and connected.
 
       - alert: ActorQuorumPeerDisconnected
-        expr: actorquorum_peer_connected == 0
+        expr: actorquorum_problem{kind="member-unreachable"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has no connection to {{ $labels.peer }}."
+          summary: "{{ $labels.instance }} has no connection to another member."
           description: Check the network and the certificates. The log of the member names the cause.
 
       - alert: ActorQuorumMemberCannotVote
-        expr: actorquorum_proven == 0
+        expr: actorquorum_problem{kind=~"cannot-vote|outdated-directory"} == 1
         for: 15m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot vote."
           description: The member waits for the other founders, or has lost its data and has not caught up. Run aq status.
+
+      - alert: ActorQuorumNoSpareVoter
+        expr: actorquorum_problem{kind="no-spare-voter"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: The next failure of a voter stops the cluster. Run aq doctor to see which one is missing.
+
+      - alert: ActorQuorumMemberOutOfService
+        expr: actorquorum_problem{kind=~"withdrawn|disk-hung|removed"} == 1
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: The member serves no clients. Run aq doctor for the cause.
+
+      - alert: ActorQuorumCorrupt
+        expr: actorquorum_problem{kind="corrupt"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: The alarm CORRUPT makes the cluster refuse requests. Run aq doctor for the remedy.
+
+      - alert: ActorQuorumCertificates
+        expr: actorquorum_problem{kind=~"certificate-expiring|tls-files-unusable"} == 1
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: New connections or the next start will fail. Run aq doctor to see which file to replace.
+
+      - alert: ActorQuorumMembersDiffer
+        expr: actorquorum_problem{kind=~"upgrade-unfinished|clocks-differ"} == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} reports {{ $labels.kind }}."
+          description: Finish the upgrade, or synchronize the clocks.
 
       - alert: ActorQuorumFrequentElections
         expr: max by (job, namespace) (increase(actorquorum_leader_changes_total[15m])) >= 5
@@ -72,12 +112,12 @@ groups:
           description: The log line of an election names a local pause. Without one, check the network. Or raise election.timeout.
 
       - alert: ActorQuorumDiskFull
-        expr: actorquorum_disk_full == 1
+        expr: actorquorum_problem{kind="disk-full"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full."
-          description: Free some space. Until then, the cluster refuses puts.
+          description: Remove other files from that disk, or enlarge it.
 
       - alert: ActorQuorumWritesRefused
         expr: actorquorum_problem{kind=~"no-space|journal-full"} == 1
@@ -104,7 +144,7 @@ groups:
           description: Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or write less. Run aq doctor for details.
 
       - alert: ActorQuorumStoreNearlyFull
-        expr: actorquorum_state_size_bytes / actorquorum_state_quota_bytes > 0.9
+        expr: actorquorum_problem{kind="store-near-memory-quota"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -112,7 +152,7 @@ groups:
           description: Delete keys, or raise storage.quota or the memory limit.
 
       - alert: ActorQuorumDiskQuotaNearlyFull
-        expr: actorquorum_store_size_bytes / (actorquorum_disk_quota_bytes > 0) > 0.9
+        expr: actorquorum_problem{kind="store-near-disk-quota"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -183,7 +223,7 @@ groups:
           description: Run aq doctor for the cause. Usually the member needs more disk space.
 
       - alert: ActorQuorumResourceNearlyFull
-        expr: actorquorum_problem{kind=~"disk-nearly-full|memory-nearly-full|descriptors-nearly-used"} == 1
+        expr: actorquorum_problem{kind=~"disk-nearly-full|memory-nearly-full|descriptors-nearly-used|small-disk|few-descriptors"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -199,7 +239,7 @@ groups:
           description: Run aq doctor to see which member is behind. Check its log, disk, processors and network.
 
       - alert: ActorQuorumBackupOverdue
-        expr: actorquorum_problem{kind="backup-overdue"} == 1
+        expr: actorquorum_problem{kind=~"backup-overdue|backups-ended|backups-of-other-data"} == 1
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -207,11 +247,11 @@ groups:
           description: Run aq doctor for the cause. Usually the backup's disk is full, or backup.command fails.
 
       - alert: ActorQuorumSlowDisk
-        expr: histogram_quantile(0.99, rate(actorquorum_log_fsync_duration_seconds_bucket[5m])) > 0.25
+        expr: actorquorum_problem{kind=~"slow-flushes|slow-disk"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "One in a hundred flushes on {{ $labels.instance }} takes more than 250 ms."
+          summary: "The disk of {{ $labels.instance }} is slow."
           description: Give the data directory a faster disk, or one of its own.
 
       - alert: ActorQuorumFailingCalls

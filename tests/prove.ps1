@@ -46,6 +46,7 @@ $proofs = [ordered]@{
     fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 9)"), $seeds
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
+    sick     = ($aq, 'simulate', '--runs', 'sick', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ x \w+'
     client   = ('run', '--no-build', '--project', 'tests/ActorQuorum.ClientSimulation', '--', $firstSeed, $lastClientSeed), '^\d+ of \d+ seeds.*'
     proxies  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'ProxyTests'), '(Failed|Passed|Skipped): +\d+'
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', '1..1500', '--duration', 20), $seeds

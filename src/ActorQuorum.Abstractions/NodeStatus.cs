@@ -67,6 +67,9 @@ public sealed partial record NodeStatus
 
     internal MemberTrouble Trouble { get; init; }
 
+    /// <summary>How many more voters may fail.</summary>
+    internal int SpareVoters { get; init; }
+
     /// <summary>The node that this status describes. A program's wrapper passes the status on, and so keeps the node's watches.</summary>
     internal object? Origin { get; init; }
 }

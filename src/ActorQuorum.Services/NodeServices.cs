@@ -80,7 +80,8 @@ internal sealed class NodeServices : IDisposable
         Clients = new(host.Time, host.Log);
         Errors = new(Clients, host.Log);
         Streams = new(host.Budget, Access);
-        Handler = new(Access, Startup, Leader, Errors, _audit);
+        Withdrawal = new(node, host.Time);
+        Handler = new(Access, Startup, Leader, Withdrawal, Errors, _audit);
         Keys = new(node, Access, limits.RequestSizeBytes, _memory) { MaxTxnOperations = server.MaxTxnOperations };
         _watches = new()
         {
@@ -93,6 +94,8 @@ internal sealed class NodeServices : IDisposable
     public StartupGate Startup { get; }
 
     public LeaderRequirement Leader { get; }
+
+    public WithdrawalGate Withdrawal { get; }
 
     public CallAccess Access { get; }
 
@@ -125,7 +128,8 @@ internal sealed class NodeServices : IDisposable
         }
 
         registry.Add(new WriteService(_node, Access, _memory), Writes.BindService);
-        registry.Add(new CallService(streamed, Access, Startup, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
+        registry.Add(
+            new CallService(streamed, Access, Startup, Withdrawal, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
         registry.Add(new DebugService(_node), Debug.Wire.Debug.BindService);
         registry.Add(new SoloService(_node), Solo.Wire.Solo.BindService);
         registry.Add(new LostKeyService(_node), Solo.Wire.LostKeys.BindService);
@@ -134,11 +138,12 @@ internal sealed class NodeServices : IDisposable
     public void Dispose()
     {
         Startup.Dispose();
+        Withdrawal.Dispose();
         _batches.Dispose();
         _audit.Dispose();
         SlowRequests.Dispose();
     }
 
     private CandidateCall CreateCandidate(ServerCallContext context) =>
-        new(new(_node) { Caller = Access.GetCaller(context) }, _host.LongCallsEnd);
+        new(new(_node) { Caller = Access.GetCaller(context) }, ClientCall.Of(context), _host.LongCallsEnd);
 }

@@ -13,6 +13,9 @@ internal sealed record HealthAnswer(string? Failure)
     /// <summary>The problems that the node knows of, each with its remedy. They need not fail the check.</summary>
     public IReadOnlyList<string> Problems { get; private init; } = [];
 
+    /// <summary>Why the cluster refuses writes, or null.</summary>
+    public string? Refusal { get; private init; }
+
     public bool IsUnsupported { get; private init; }
 
     public static async Task<HealthAnswer> AskAsync(Endpoint endpoint, bool isLive, TimeSpan timeout)
@@ -27,6 +30,7 @@ internal sealed record HealthAnswer(string? Failure)
             return new(isServing ? null : Read(trailers, HealthService.ProblemTrailer).FirstOrDefault("it is not serving"))
             {
                 Problems = [.. Read(trailers, HealthService.NoticeTrailer)],
+                Refusal = Read(trailers, HealthService.RefusalTrailer).FirstOrDefault(),
             };
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented or StatusCode.NotFound)

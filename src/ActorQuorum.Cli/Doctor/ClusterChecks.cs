@@ -4,45 +4,46 @@ using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Cli.Doctor;
 
-/// <summary>Judges what the members have answered. docs/reference/command-line.md lists the thresholds.</summary>
+/// <summary>
+/// Sorts the members' problems under headings, beside their measurements. It adds only what no member can know: who does not answer this
+/// command, and when the command's own certificate ends.
+/// </summary>
 /// <param name="members">All members.</param>
 /// <param name="now">This machine's time.</param>
 /// <param name="ownCertificateEnd">When the certificate of the command expires, if it has one.</param>
 internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, DateTime? ownCertificateEnd)
 {
-    private const ulong MaxLagEntries = 5000;
-
-    private static readonly TimeSpan s_maxClockDifference = TimeSpan.FromSeconds(1);
-
     private readonly ExaminedMember[] _answering = [.. members.Where(member => member.Status is not null)];
     private readonly List<StatusProblem> _problems = [.. ProblemOutput.Merge(members.Select(each => each.Status).OfType<StatusResponse>())];
 
     public IReadOnlyList<Check> Run()
     {
         if (_answering.Length == 0) return [CheckMembers()];
+        var reported = _problems.Select(problem => problem.Kind).ToHashSet();
+        foreach (var (kind, description, remedy) in OlderMembers.FindProblems(_answering, now))
+            if (!reported.Contains(kind.ToName()))
+                _problems.Add(new() { Kind = kind.ToName(), Description = description, Remedy = remedy });
         return
         [
-            CheckMembers(), CheckLeader(), CheckEach("connections", CheckConnections), CheckVersions(), CheckClocks(),
-            CheckEach("disk latency", ResourceChecks.CheckDiskLatency),
-            CheckResource("disk room", ResourceChecks.CheckDiskRoom, ProblemKind.DiskNearlyFull, ProblemKind.StoreNearDiskQuota),
-            CheckResource("descriptors", ResourceChecks.CheckDescriptors, ProblemKind.DescriptorsNearlyUsed),
-            CheckResource("memory", ResourceChecks.CheckMemory, ProblemKind.MemoryNearlyFull, ProblemKind.StoreNearMemoryQuota),
+            TakeProblems(CheckMembers(), ProblemKind.NoSpareVoter, ProblemKind.CannotVote, ProblemKind.Withdrawn, ProblemKind.Removed),
+            CheckLeader(),
+            CheckEach("connections", MemberFacts.AddConnections, ProblemKind.MemberUnreachable),
+            CheckVersions(),
+            CheckEach("clocks", (check, member, _) => MemberFacts.AddClock(check, member), ProblemKind.ClocksDiffer),
+            CheckEach("disk latency", MemberFacts.AddDiskLatency, ProblemKind.SlowFlushes, ProblemKind.SlowDisk, ProblemKind.DiskHung),
+            CheckEach(
+                "disk room", MemberFacts.AddDiskRoom,
+                ProblemKind.DiskFull, ProblemKind.DiskNearlyFull, ProblemKind.SmallDisk, ProblemKind.StoreNearDiskQuota),
+            CheckEach("descriptors", MemberFacts.AddDescriptors, ProblemKind.DescriptorsNearlyUsed, ProblemKind.FewDescriptors),
+            CheckEach("memory", MemberFacts.AddMemory, ProblemKind.MemoryNearlyFull, ProblemKind.StoreNearMemoryQuota),
             CheckCertificates(), CheckAlarms(), CheckLag(), CheckBackups(), CheckOtherProblems(),
         ];
-    }
-
-    private static void CheckConnections(Check check, ExaminedMember member, Examination examination)
-    {
-        check.Facts.Add($"{member.Name} {(examination.Disconnected.Count == 0 ? "all" : "not all")}");
-        if (examination.Disconnected.Count > 0)
-            check.Fail(
-                $"{member.Name} has no connection to {string.Join(", ", examination.Disconnected)}.",
-                $"If they are running, check the network and the certificates. The log of {member.Name} names the cause.");
     }
 
     private Check CheckMembers()
     {
         var check = new Check("members") { Facts = { $"{_answering.Length} of {members.Count} answer" } };
+        if (ProblemOutput.DescribeSpareVoters(_answering.Select(member => member.Status!)) is { } spare) check.Facts.Add(spare);
         foreach (var member in members.Where(member => member.Status is null))
         {
             if (member.Address is null)
@@ -63,11 +64,11 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
 
     private Check CheckLeader()
     {
-        var check = new Check("leader");
+        var check = TakeProblems(new("leader"), ProblemKind.NoQuorum, ProblemKind.NoLeader);
         var leader = Array.Find(_answering, member => member.Status!.Leader == member.Status.Header.MemberId);
         check.Facts.Add(leader is null ? "no answering member leads" : $"{leader.Name} in term {leader.Status!.RaftTerm}");
         var leaderless = _answering.Where(member => member.Status!.Leader == 0).ToList();
-        if (leaderless.Count > 0)
+        if (leaderless.Count > 0 && check.Findings.Count == 0)
             check.Fail(
                 $"No leader is known to {string.Join(", ", leaderless.Select(member => member.Name))}.",
                 "Check that a majority of the members is running and connected.");
@@ -90,41 +91,15 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         var level = _answering.Max(member => member.Status!.FeatureLevel);
         check.Facts.AddRange(versions.Select(version => version.Key));
         if (level > 0) check.Facts.Add($"feature level {level}");
-        if (versions.Count > 1)
-            check.Fail(
-                $"The versions differ: {string.Join("; ", versions.Select(each => $"{each.Key} on {string.Join(", ", each)}"))}.",
-                "Finish the upgrade (docs/operate/upgrade.md).");
-        else if (_answering.Length == members.Count && _answering.All(member => member.Status!.SupportedFeatureLevel > level))
-            check.Fail(
-                $"The cluster is still at feature level {level}, although all members support a higher one.",
-                "The level rises within seconds when all members are connected to the leader. If it does not, check the leader's log.");
-        return check;
-    }
-
-    /// <summary>Reports only a difference that the round trips cannot explain.</summary>
-    private Check CheckClocks()
-    {
-        var check = CheckEach("clocks", (check, member, _) => check.Facts.Add(FormattableString.Invariant(
-            $"{member.Name} {member.ClockOffset.TotalMilliseconds:+0;-0;+0} ±{member.ClockError.TotalMilliseconds:0} ms")));
-        var measured = _answering.Where(member => member.Examination is not null).ToList();
-        if (measured.MaxBy(member => member.ClockOffset - member.ClockError) is not { } ahead) return check;
-        var behind = measured.MinBy(member => member.ClockOffset + member.ClockError)!;
-        var difference = ahead.ClockOffset - ahead.ClockError - behind.ClockOffset - behind.ClockError;
-        if (difference > s_maxClockDifference)
-            check.Fail(
-                FormattableString.Invariant(
-                    $"The clock of {ahead.Name} is at least {difference.TotalSeconds:0.0} s ahead of the clock of {behind.Name}."),
-                "Synchronize the clocks, for example with NTP. Certificates and log times depend on them, but the data does not.");
-        return check;
+        return TakeProblems(check, ProblemKind.UpgradeUnfinished);
     }
 
     private Check CheckCertificates()
     {
-        var check = CheckEach(
-            "certificates", (check, member, examination) => ResourceChecks.CheckCertificates(check, member, examination, now));
+        var check = CheckEach("certificates", MemberFacts.AddCertificates, ProblemKind.CertificateExpiring, ProblemKind.TlsFilesUnusable);
         if (ownCertificateEnd is not { } end) return check;
-        check.Facts.Add($"this client until {ResourceChecks.ToDay(end)}");
-        ResourceChecks.CheckExpiry(check, "The certificate of this client", end, now);
+        check.Facts.Add($"this client until {MemberFacts.ToDay(end)}");
+        if (OlderMembers.CheckExpiry("The certificate of this client", end, now) is { } own) check.Fail(own.Description, own.Remedy);
         return check;
     }
 
@@ -134,28 +109,13 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         var alarms = _answering.SelectMany(member => member.Status!.Errors).Select(ReportedAlarm.Parse).OfType<ReportedAlarm>()
             .Select(alarm => alarm.Name).Distinct().ToList();
         check.Facts.AddRange(alarms.DefaultIfEmpty("none"));
-
-        // etcd and earlier releases do not report the cause.
-        if (_problems.Exists(problem => problem.Kind == ProblemKind.NoSpace.ToName())) alarms.Remove("NOSPACE");
-        foreach (var alarm in alarms)
-            check.Fail(
-                $"The alarm {alarm} is active.",
-                (alarm == "NOSPACE" ? "Delete keys, free disk space, or raise the quota" : "Check the members' logs")
-                + " (docs/operate/troubleshooting.md). If a client has activated it, run `etcdctl alarm disarm`.");
-        return TakeProblems(check, ProblemKind.NoSpace, ProblemKind.JournalFull);
+        return TakeProblems(check, ProblemKind.NoSpace, ProblemKind.JournalFull, ProblemKind.Corrupt);
     }
 
     private Check CheckLag()
     {
         var check = new Check("lag");
-        foreach (var member in _answering)
-        {
-            var lag = member.EarlierCommitIndex - Math.Min(member.EarlierCommitIndex, member.Status!.RaftAppliedIndex);
-            check.Facts.Add($"{member.Name} {lag} entries");
-            if (lag > MaxLagEntries)
-                check.Fail($"{member.Name} is {lag} entries behind.", "If the number does not fall, check its log, disk and network.");
-        }
-
+        check.Facts.AddRange(_answering.Select(member => $"{member.Name} {member.Lag} entries"));
         return TakeProblems(check, ProblemKind.CannotCatchUp, ProblemKind.FollowersBehind, ProblemKind.ApplyingBehind);
     }
 
@@ -166,7 +126,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         foreach (var member in _answering.Where(member => member.Examination is { HasBackupAgeMs: true }))
             check.Facts.Add($"{member.Name} {member.Examination!.BackupAgeMs / TimeSpan.MillisecondsPerMinute} min ago");
         if (check.Facts.Count == 0) check.Facts.Add("no automatic backup");
-        return TakeProblems(check, ProblemKind.BackupOverdue);
+        return TakeProblems(check, ProblemKind.BackupOverdue, ProblemKind.BackupsEnded, ProblemKind.BackupsOfOtherData);
     }
 
     /// <summary>Runs last, and reports the problems that no other check has taken.</summary>
@@ -179,20 +139,17 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return check;
     }
 
-    private Check CheckEach(string name, Action<Check, ExaminedMember, Examination> judge)
+    private Check CheckEach(string name, Action<Check, ExaminedMember, Examination> addFacts, params ProblemKind[] kinds)
     {
         var check = new Check(name);
         foreach (var member in _answering)
         {
-            if (member.Examination is { } examination) judge(check, member, examination);
+            if (member.Examination is { } examination) addFacts(check, member, examination);
             else check.Unchecked.Add($"{member.Name} ({member.Version})");
         }
 
-        return check;
+        return TakeProblems(check, kinds);
     }
-
-    private Check CheckResource(string name, Action<Check, ExaminedMember, Examination> judge, params ProblemKind[] kinds) =>
-        TakeProblems(CheckEach(name, judge), kinds);
 
     private Check TakeProblems(Check check, params ProblemKind[] kinds)
     {

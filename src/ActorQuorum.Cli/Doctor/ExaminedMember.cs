@@ -25,6 +25,8 @@ internal sealed record ExaminedMember(string Name, string? Address)
     /// <summary>The commit index that the cluster had reached before any member was asked for its <see cref="Status"/>.</summary>
     public ulong EarlierCommitIndex { get; init; }
 
+    public ulong Lag => EarlierCommitIndex - Math.Min(EarlierCommitIndex, Status!.RaftAppliedIndex);
+
     /// <summary>Null for etcd and for releases before 0.7.0.</summary>
     public Examination? Examination => Status?.Examination;
 

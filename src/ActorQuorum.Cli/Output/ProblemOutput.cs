@@ -16,14 +16,22 @@ internal static class ProblemOutput
         [
             .. all.SelectMany(status => status.Problems.Where(
                     problem => problem.Member == status.Header.MemberId || !answered.Contains(problem.Member)))
-                .DistinctBy(problem => (problem.Member, problem.Kind)),
+                .DistinctBy(problem => (problem.Member, problem.Kind))
+                .DistinctBy(problem => (problem.Kind, problem.Description)),
         ];
     }
+
+    /// <summary>Prefers the leader's count. Returns null for etcd and for releases before 0.12.0.</summary>
+    public static string? DescribeSpareVoters(IEnumerable<StatusResponse> statuses) =>
+        statuses.Where(status => status.HasSpareVoters).MaxBy(status => status.Leader == status.Header.MemberId) is { } best
+            ? $"voters that may fail: {best.SpareVoters}"
+            : null;
 
     public static string ToLine(this StatusProblem problem) => $"{problem.Description} {problem.Remedy}";
 
     public static void Write(Utf8JsonWriter json, StatusResponse status)
     {
+        if (status.HasSpareVoters) json.WriteNumber("spare_voters", status.SpareVoters);
         json.WritePropertyName("problems");
         json.WriteObjects(status.Problems, problem =>
         {

@@ -10,6 +10,9 @@ namespace ActorQuorum.Core.Raft;
 /// </content>
 internal sealed partial class RaftCore
 {
+    /// <summary>How long members without a timeout wait for those that were added with them.</summary>
+    private static readonly TimeSpan s_groupPatience = TimeSpan.FromMinutes(10);
+
     private readonly SortedDictionary<long, TimeSpan> _waitingSince = [];
 
     /// <summary>
@@ -21,23 +24,26 @@ internal sealed partial class RaftCore
         {
             if (!member.IsPending) continue;
             if (!_waitingSince.TryGetValue(member.Session, out var since)) _waitingSince[member.Session] = since = _now;
-            if (TryPromote(member.Session)) return;
-            if (_now - since < member.Timeout) continue;
+            var isForever = member.Timeout >= AttachMembers.Forever;
+            if (TryPromote(member, isAlone: isForever && _now - since >= s_groupPatience)) return;
+            if (isForever || _now - since < member.Timeout) continue;
             CancelPromotion(member.Session);
             return;
         }
     }
 
-    private bool TryPromote(long session)
+    private bool TryPromote(ClusterMember pending, bool isAlone)
     {
         var latest = _memberships.Latest;
         foreach (var member in latest.Members)
-            if (member.IsPending && member.Session == session && !IsCaughtUp(member.Id))
+            if (IsIncluded(member) && !IsCaughtUp(member.Id))
                 return false;
-        var joint = MembershipPlan.Joint(latest, member => member.IsVoter || (member.IsPending && member.Session == session));
+        var joint = MembershipPlan.Joint(latest, member => member.IsVoter || IsIncluded(member));
         if (!HasHealthyMajority(joint)) return false;
         AppendConfiguration(joint);
         return true;
+
+        bool IsIncluded(ClusterMember member) => isAlone ? member.Id == pending.Id : member.IsPending && member.Session == pending.Session;
     }
 
     private void CancelPromotion(long session) =>

@@ -14,18 +14,8 @@ internal sealed class ClusterHistory(TimeProvider time)
     private readonly long _startedAt = time.GetTimestamp();
     private readonly Lock _gate = new();
     private readonly Queue<HistorySample> _samples = new();
-    private TimeSpan? _leaderlessSince;
 
     public TimeSpan Now => time.GetElapsedTime(_startedAt);
-
-    /// <summary>The time since which no sample has had a leader. Null if the latest one has.</summary>
-    public TimeSpan? LeaderlessSince
-    {
-        get
-        {
-            lock (_gate) return _leaderlessSince;
-        }
-    }
 
     public void Add(HistorySample sample)
     {
@@ -33,7 +23,6 @@ internal sealed class ClusterHistory(TimeProvider time)
         {
             if (_samples.Count == MaxSamples) _samples.Dequeue();
             _samples.Enqueue(sample);
-            _leaderlessSince = sample.Leaderless ? _leaderlessSince ?? TimeSpan.FromMilliseconds(sample.AtMs) : null;
         }
     }
 

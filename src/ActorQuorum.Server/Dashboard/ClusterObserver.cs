@@ -6,13 +6,11 @@ using ActorQuorum.Server.Dashboard.Wire;
 namespace ActorQuorum.Server.Dashboard;
 
 /// <summary>Builds the cluster overview from successive polls of all members (<see cref="ClusterSurvey"/>).</summary>
-/// <param name="leaderlessSince">When the node lost its leader, if that happened before the first poll.</param>
-internal sealed class ClusterObserver(TimeSpan? leaderlessSince = null)
+internal sealed class ClusterObserver
 {
     private const double P99 = 0.99;
 
     private readonly Dictionary<MemberId, ObservedMember> _members = [];
-    private TimeSpan? _leaderlessSince = leaderlessSince;
 
     /// <summary>Adds a survey, and returns the new overview.</summary>
     public ClusterOverview Observe(NodeStatus status, ClusterSurvey survey, TimeSpan now)
@@ -27,18 +25,18 @@ internal sealed class ClusterObserver(TimeSpan? leaderlessSince = null)
 
         _members.Clear();
         foreach (var member in members) _members.Add(member.Info.Id, member);
-        _leaderlessSince = status.Leader.IsNone ? _leaderlessSince ?? now : null;
-        return CreateOverview(status, members, new(members, status, now - _leaderlessSince, survey.Alarms, GetName));
+        return CreateOverview(status, members, new(status));
     }
 
     private ClusterOverview CreateOverview(NodeStatus status, List<ObservedMember> members, HealthReport report)
     {
+        var (headline, explanation) = report.Summarize();
         var commitIndex = members.Max(member => member.Summary?.CommitIndex) ?? 0;
         var overview = new ClusterOverview
         {
             Health = report.Health,
-            Headline = report.Headline,
-            Explanation = report.Explanation,
+            Headline = headline,
+            Explanation = explanation,
             Notices = { report.Notices },
             Node = status.Self.Id.Value,
             Leader = status.Leader.Value,

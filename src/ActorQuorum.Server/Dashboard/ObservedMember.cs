@@ -37,10 +37,6 @@ internal sealed class ObservedMember
         _ => "candidate",
     };
 
-    public bool IsStarting => Summary?.Problems.Any(problem => problem.Is(ProblemKind.Starting)) == true;
-
-    public bool IsReadyVoter => !Info.IsLearner && Summary is { CanVote: true, Trouble: MemberTrouble.None };
-
     /// <summary>The average requests per second over the last few seconds. Null until there are two samples.</summary>
     public double? RequestRate => _summaries.Count > 1 && _summaries.Peek() is var first && Summary is { } last
         ? (last.Requests - first.Requests) / (last.Uptime - first.Uptime).TotalSeconds

@@ -52,7 +52,7 @@ internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, Cluste
 
     private async Task RunAsync()
     {
-        var observer = new ClusterObserver(history.LeaderlessSince);
+        var observer = new ClusterObserver();
         while (true)
         {
             ClusterOverview? overview = null;

@@ -134,7 +134,7 @@ internal sealed class DirectCalls(
         var headers = call.Http.Request.Headers;
         return headers.ContentType == GrpcMiddleware.ContentType && Activity.Current is null
             && (headers.GrpcTimeout.Count == 0 || (GrpcTimeout.TryParse(headers.GrpcTimeout!, out timeout) && timeout > TimeSpan.Zero))
-            && !node.Startup.IsStarting && node.Startup.Progress is null && !node.Leader.ShouldReject(call)
+            && !node.Startup.IsStarting && node.Startup.Progress is null && !node.Leader.ShouldReject(call) && !node.Withdrawal.IsClosed
             && !node.Access.Cluster.ShouldReject(call) && admin?.IsUsedBy(call.Http.Connection) != true;
     }
 

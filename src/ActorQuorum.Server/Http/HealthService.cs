@@ -1,4 +1,5 @@
 using System.Text;
+using ActorQuorum.Replicas;
 using Google.Protobuf;
 using Grpc.AspNetCore.Server.Model;
 using Grpc.Core;
@@ -19,6 +20,9 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
 
     /// <summary>The trailer that repeats for each of <see cref="NodeStatus.Problems"/>, in UTF-8.</summary>
     public const string NoticeTrailer = "actorquorum-notice-bin";
+
+    /// <summary>The trailer that says why the cluster refuses writes, in UTF-8. The node stays ready, because deletes heal that.</summary>
+    public const string RefusalTrailer = "actorquorum-refusal-bin";
 
     /// <summary>Clients limit the size of trailers, typically to 8 KiB.</summary>
     private const int MaxNoticeBytes = 3000;
@@ -45,6 +49,8 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
         if (status == ServingStatus.ServiceUnknown)
             throw new RpcException(new(StatusCode.NotFound, $"unknown service: use {Liveness}, {Readiness} or the empty name"));
         if (problem is not null) call.ResponseTrailers.Add(ProblemTrailer, Encoding.UTF8.GetBytes(problem));
+        if (probes.Problems.FirstOrDefault(each => each.GetKind().RefusesWrites()) is { } refusal)
+            call.ResponseTrailers.Add(RefusalTrailer, Encoding.UTF8.GetBytes(refusal.ToString()));
         var room = MaxNoticeBytes;
         foreach (var notice in probes.Problems.Select(notice => Encoding.UTF8.GetBytes(notice.ToString())))
             if ((room -= notice.Length) >= 0)

@@ -47,4 +47,9 @@ internal sealed class HttpCall(HttpContext http) : ClientCall
     public override IDisposable? ExemptBuffers(long sizeBytes) => ConnectionMemory.Exempt(http, sizeBytes);
 
     public override void Abort() => http.Abort();
+
+    public override void CloseConnection(TimeSpan after)
+    {
+        if (http.Features.Get<CloseRequest>()?.IsDue(after) != false) http.Connection.RequestClose();
+    }
 }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using ActorQuorum.Platform.Threads;
+using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -13,10 +14,16 @@ namespace ActorQuorum.Server.Listening;
 /// <remarks>Kestrel's <c>FinOnError</c> switch has the same effect, but it would apply to all servers in the process.</remarks>
 internal sealed class GracefulConnection(ConnectionContext inner, PipeReader socketInput, Func<bool> isDraining) : ConnectionWrapper(inner)
 {
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(5);
+
+    private readonly CloseRequest _close = (CloseRequest)(inner.Features[typeof(CloseRequest)] = new CloseRequest());
+
+    private bool IsClosing => isDraining() || _close.WasMade;
+
     public override void Abort(ConnectionAbortedException abortReason)
     {
         // Kestrel gives no reason when an idle connection's input ends. During a drain, it may have ended that input itself.
-        if (abortReason is null && isDraining()) return;
+        if (abortReason is null && IsClosing) return;
 
         // Kestrel's socket transport sends a reset only if the abort has a reason.
         base.Abort(null!);
@@ -24,7 +31,8 @@ internal sealed class GracefulConnection(ConnectionContext inner, PipeReader soc
 
     public override async ValueTask DisposeAsync()
     {
-        if (isDraining() && Features.Get<IConnectionSocketFeature>() is { } feature) await WaitForClientAsync(feature.Socket);
+        if (IsClosing && Features.Get<IConnectionSocketFeature>() is { } feature)
+            await WaitForClientAsync(feature.Socket).WaitAsync(s_maxWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await base.DisposeAsync();
     }
 

@@ -25,6 +25,7 @@ internal sealed class CallErrors(SlowClientGuard clients, ILogger log)
             return ErrorTable.Cancelled.ToException();
         }
 
+        if (call.IsSentAway) return ErrorTable.ToStatus(QuorumError.Stopped).ToException();
         var interruption = call.HasLostLeader ? Interruption.ByLostLeader
             : call.Aborted.IsCancellationRequested ? Interruption.ByClient
             : call.CancellationToken.IsCancellationRequested ? Interruption.ByDeadline

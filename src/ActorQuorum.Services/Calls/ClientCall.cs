@@ -57,6 +57,9 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>Whether the stream was cancelled because the node has no leader.</summary>
     public bool HasLostLeader { get; set; }
 
+    /// <summary>Whether the call was cancelled because the node has withdrawn. It then ends as if the node had stopped.</summary>
+    public bool IsSentAway { get; set; }
+
     /// <summary>Whether the request has reached its handler.</summary>
     public bool HasBegun => _cancellation is not null;
 
@@ -103,6 +106,11 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>Ends the call without a status.</summary>
     public abstract void Abort();
 
+    /// <summary>Closes the connection after its calls, if the first request to do so was at least this long ago.</summary>
+    public virtual void CloseConnection(TimeSpan after)
+    {
+    }
+
     /// <summary>Prepares the call for its handler.</summary>
     /// <param name="method">The path of the method.</param>
     /// <param name="deadline">The client's deadline, or the highest value.</param>
@@ -126,6 +134,7 @@ internal abstract class ClientCall : ServerCallContext
         Memory = null;
         LongAnswer = null;
         HasLostLeader = false;
+        IsSentAway = false;
         Trace.Reset();
     }
 

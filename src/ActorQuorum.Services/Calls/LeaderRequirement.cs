@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Node;
 
 namespace ActorQuorum.Server.Calls;
 
@@ -16,8 +17,11 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
+    /// <summary>The call then gets an error that more clients retry.</summary>
+    private bool HasWithdrawn => IServedNode.Of(node)?.View?.Withdrawal is not null;
+
     /// <summary>Whether the request must fail because there is no leader.</summary>
-    public bool ShouldReject(ClientCall call) => RequiresLeader(call) && IsCutOff(node.Status);
+    public bool ShouldReject(ClientCall call) => RequiresLeader(call) && IsCutOff(node.Status) && !HasWithdrawn;
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>
     /// <returns>A handle that stops the monitoring when disposed, or null if the client does not require a leader.</returns>

@@ -127,6 +127,7 @@ internal sealed class MaintenanceService(IQuorumNode node, TimeProvider time) : 
             MemoryQuota = status.StateQuotaBytes,
             DiskQuota = status.DiskQuotaBytes ?? 0,
             ValueFilesSize = status.ValueFilesSizeBytes,
+            SpareVoters = (uint)status.SpareVoters,
         };
         if (status.Leader.IsNone)
         {

@@ -8,7 +8,8 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Handling;
 
 /// <summary>Takes a call from any transport to its service. It authorizes and records it, and gives each failure a status.</summary>
-internal sealed class CallHandler(CallAccess access, StartupGate startup, LeaderRequirement leader, CallErrors errors, AuditLog audit)
+internal sealed class CallHandler(
+    CallAccess access, StartupGate startup, LeaderRequirement leader, WithdrawalGate withdrawal, CallErrors errors, AuditLog audit)
 {
     /// <summary>Delays a call that a starting node might reject. Returns an error if the call still lacks a leader.</summary>
     public async Task<Status> WaitForStartAsync(ClientCall call, IMethod method)
@@ -28,6 +29,8 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
         try
         {
             call.Trace.OnReceived();
+            withdrawal.Check(call, isStream: false);
+            using var supervision = SlowRequestLog.IsWaitingCall(call.Method) ? withdrawal.Supervise(call) : null;
             access.Check(request, call);
             if (startup.Progress is not null) await startup.WaitForReplayAsync(request, call);
             var answer = await service(request, call);
@@ -73,6 +76,8 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
         var early = access.EarlyRefusals;
         try
         {
+            withdrawal.Check(call, isStream: true);
+            using var supervision = withdrawal.Supervise(call);
             access.Check(request, call);
             var action = AuditEvent.Of(request, call.Method);
             if (action is not null) audit.OnSuccess(action, call, "begun");
@@ -80,6 +85,7 @@ internal sealed class CallHandler(CallAccess access, StartupGate startup, Leader
             if (action is not null) audit.OnSuccess(action, call);
 
             // A service can return normally after its cancellation.
+            if (call.IsSentAway) throw ErrorTable.ToStatus(QuorumError.Stopped).ToException();
             if (call.HasLostLeader) throw ErrorTable.NoLeader.ToException();
         }
         catch (RpcException refusal) when (early.Includes(refusal.Status))

@@ -1,4 +1,5 @@
 using ActorQuorum.Locks;
+using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -7,7 +8,7 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Locks;
 
 /// <summary>One call to the Lock or Election service, made with the permissions of the calling user.</summary>
-internal sealed class CandidateCall(QuorumStore store, CancellationToken longCallsEnd)
+internal sealed class CandidateCall(QuorumStore store, ClientCall call, CancellationToken longCallsEnd)
 {
     // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
     private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
@@ -31,8 +32,8 @@ internal sealed class CandidateCall(QuorumStore store, CancellationToken longCal
 
     /// <summary>
     /// Waits until the client is first in the queue. If its lease expires, the call fails with the status
-    /// <paramref name="expired"/>. If the wait fails, the client's key is deleted, unless the server is stopping. A client with its
-    /// own lease then keeps its place when it retries on another member.
+    /// <paramref name="expired"/>. If the wait fails, the client's key is deleted, unless the node stops or withdraws. A client with
+    /// its own lease then keeps its place when it retries on another member.
     /// </summary>
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedCandidate joined, Status expired, CancellationToken cancellationToken)
@@ -41,7 +42,7 @@ internal sealed class CandidateCall(QuorumStore store, CancellationToken longCal
         {
             return await _queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
         }
-        catch when (_ownsLease || !longCallsEnd.IsCancellationRequested)
+        catch when (_ownsLease || !(longCallsEnd.IsCancellationRequested || call.IsSentAway))
         {
             await LeaveAsync(joined.Candidate);
             throw;

@@ -5,6 +5,7 @@ using ActorQuorum.Platform.Threads;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Handling;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Streamed;
@@ -14,8 +15,8 @@ namespace ActorQuorum.Server.Streamed;
 /// node's start or be refused a login, the stream ends, and the client sends its calls one by one.
 /// </summary>
 internal sealed class CallService(
-    StreamedCalls calls, CallAccess access, StartupGate startup, MemoryBudget budget, SlowClientGuard clients, CancellationToken stopping)
-    : Etcd.Wire.Calls.CallsBase
+    StreamedCalls calls, CallAccess access, StartupGate startup, WithdrawalGate withdrawal, MemoryBudget budget, SlowClientGuard clients,
+    CancellationToken stopping) : Etcd.Wire.Calls.CallsBase
 {
     public const string Method = "/actorquorum.v1.Calls/Exchange";
 
@@ -110,7 +111,7 @@ internal sealed class CallService(
     /// <summary>Returns null if the stream must end.</summary>
     private Caller? FindCaller(ClientCall call) =>
         stopping.IsCancellationRequested || startup.IsStarting || startup.Progress is not null || access.NeedsLogin(call)
-        || access.Cluster.ShouldReject(call)
+        || access.Cluster.ShouldReject(call) || withdrawal.IsClosed
             ? null
             : access.GetCaller(call);
 }

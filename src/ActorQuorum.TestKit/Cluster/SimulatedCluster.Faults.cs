@@ -81,7 +81,7 @@ public sealed partial class SimulatedCluster
         ArgumentNullException.ThrowIfNull(node);
         TraceFault($"{node.Name} has {freeBytes} bytes free");
         if (freeBytes != long.MaxValue) _invariants.Recorder?.FaultInjected("full-disk", node);
-        node.Disk.CapacityBytes = freeBytes == long.MaxValue ? long.MaxValue : node.Disk.UsedBytes + freeBytes;
+        node.Disk.Fill(freeBytes);
     }
 
     /// <summary>Replaces the disk of a stopped node with an empty one.</summary>

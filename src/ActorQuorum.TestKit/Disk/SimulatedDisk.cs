@@ -8,8 +8,15 @@ namespace ActorQuorum.TestKit.Disk;
 /// </summary>
 internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxValue) : IFileSystem
 {
-    /// <summary>The size of the disk. It can change while a node is running, as on a shared disk.</summary>
-    public long CapacityBytes { get; set; } = capacityBytes;
+    /// <summary>The space that other programs leave. Setting it gives the disk this size, without other files.</summary>
+    public long CapacityBytes
+    {
+        get;
+        set => field = _sizeBytes = value;
+    } = capacityBytes;
+
+    /// <summary>Whether other code in the process has taken all descriptors.</summary>
+    public bool RefusesToOpen { get; set; }
 
     private readonly DiskRandom _random = new(seed);
     private readonly SortedSet<string> _directories = new(DiskPaths.Comparer);
@@ -19,6 +26,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private SortedDictionary<string, DiskContent> _names = new(DiskPaths.Comparer);
     private SortedDictionary<string, DiskContent> _durableNames = new(DiskPaths.Comparer);
     private DescriptorAccount _descriptors = DescriptorAccount.Unlimited;
+    private long _sizeBytes = capacityBytes;
     private bool _hasLinks;
     private int _boots;
     private string? _failingSuffix;
@@ -226,6 +234,16 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public long GetFreeBytes(string directory) => CapacityBytes - UsedBytes;
 
+    public long GetSizeBytes(string directory) => _sizeBytes;
+
+    /// <summary>Lets other files take all space but a rest.</summary>
+    public void Fill(long freeBytes)
+    {
+        var sizeBytes = _sizeBytes;
+        CapacityBytes = freeBytes == long.MaxValue ? long.MaxValue : UsedBytes + freeBytes;
+        _sizeBytes = Math.Max(sizeBytes, CapacityBytes);
+    }
+
     public IDisposable? TryLock(string path) => _locks.Add(path) ? new Lock(this, path) : null;
 
     private void Change(NameChange change)
@@ -280,7 +298,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private sealed class OpenFile(SimulatedDisk disk, string path, DiskContent content, bool canWrite) : IFile
     {
         private readonly int _boot = disk._boots;
-        private readonly FileSharing.Handle _handle = disk._sharing.Open(path, canWrite);
+        private readonly FileSharing.Handle _handle =
+            disk.RefusesToOpen ? throw new IOException($"Too many open files: {path}") : disk._sharing.Open(path, canWrite);
+
         private bool _isClosed;
 
         public long Length => content.Length;

@@ -26,7 +26,7 @@ internal sealed class PressureFaults(PressureContext context)
     /// <summary>When a member was last down, damaged or behind a slow link, or another program used its disk.</summary>
     public TimeSpan? DisturbedAt { get; private set; }
 
-    /// <summary>When a disk that another program uses last had less than a quarter of the reserve free.</summary>
+    /// <summary>When a disk last had less than a quarter of the reserve free, while no majority was healthy.</summary>
     public TimeSpan? SqueezedAt { get; private set; }
 
     /// <summary>When two members were last down or squeezed, and one of them was down.</summary>
@@ -85,7 +85,8 @@ internal sealed class PressureFaults(PressureContext context)
         var squeezed = _sharing.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
         var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasDamaged;
         if (down > 0 || isVictimWeak || _sharing.Count > 0) DisturbedAt = context.Now;
-        if (_sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) SqueezedAt = context.Now;
+        var sick = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
+        if (sick > 1 && _sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) SqueezedAt = context.Now;
         if (down > 0 && down + squeezed > 1) LackedMajorityAt = context.Now;
     }
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Replicas;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors;
 
@@ -18,8 +17,6 @@ internal sealed class BlockedUpkeep(ActorHost context, Replica node)
     private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
 
     private readonly SortedDictionary<UpkeepWork, (TimeSpan Since, string Reason)> _blocked = [];
-
-    private bool IsShown => node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
 
     /// <summary>Call this each time that the work fails for lack of room.</summary>
     public void Report(UpkeepWork work, string reason)
@@ -42,13 +39,10 @@ internal sealed class BlockedUpkeep(ActorHost context, Replica node)
             if (context.Now - since < s_patience) continue;
             var what = work == UpkeepWork.Merge ? "merge its index files or free their garbage" : "take a snapshot";
             var description = $"{node.Name} cannot {what}: {reason}.";
-            if (!IsShown) node.StorageLogger.LogError("{Description} {Remedy}", description, Remedy);
             node.View.Problems.Set(new(ProblemKind.UpkeepBlocked, description, Remedy));
             return;
         }
 
-        if (!IsShown) return;
-        node.StorageLogger.LogInformation("{Node} has room for its upkeep again.", node.Name);
         node.View.Problems.Clear(ProblemKind.UpkeepBlocked);
     }
 }

@@ -11,24 +11,22 @@ namespace ActorQuorum;
 /// <content>Membership changes.</content>
 public sealed partial class QuorumNode : IMembershipNode
 {
-    private static readonly TimeSpan s_attachTimeout = TimeSpan.FromMinutes(10);
-
-    /// <summary>The longest timeout that a log entry can hold (see <see cref="ByteReader.ReadMilliseconds"/>).</summary>
-    private static readonly TimeSpan s_maxAttachTimeout = TimeSpan.FromDays(365);
-
     /// <summary>Adds members as learners, and promotes them together once all of them have caught up.</summary>
     /// <remarks>Start the new members after this method returns. If they do not catch up in time, they remain learners.</remarks>
     /// <param name="newcomers">The new members.</param>
-    /// <param name="timeout">The time allowed for catching up, from one millisecond to one year. The default is ten minutes.</param>
+    /// <param name="timeout">
+    /// The time allowed for catching up, from one millisecond to one year. By default there is no limit, and after ten minutes the new
+    /// members no longer wait for each other.
+    /// </param>
     /// <param name="cancellationToken">Cancels only the wait. The change may still take effect.</param>
     /// <returns>All members.</returns>
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachAsync(
         IReadOnlyCollection<MemberContact> newcomers, TimeSpan? timeout = null, CancellationToken cancellationToken = default)
     {
-        var catchUpTimeout = timeout ?? s_attachTimeout;
+        var catchUpTimeout = timeout ?? AttachMembers.Forever;
         ArgumentOutOfRangeException.ThrowIfLessThan(catchUpTimeout, TimeSpan.FromMilliseconds(1), nameof(timeout));
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(catchUpTimeout, s_maxAttachTimeout, nameof(timeout));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(catchUpTimeout, AttachMembers.Forever, nameof(timeout));
         return ChangeMembersAsync(new AttachMembers([.. ToNewcomers(newcomers)], catchUpTimeout), cancellationToken);
     }
 

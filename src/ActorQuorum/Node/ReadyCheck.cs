@@ -28,7 +28,7 @@ internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
             if (status.GetProblem() is { } problem) return new(failureStatus, problem);
             var role = node.IsLeader ? "This node is the leader." : $"{HostLeaderCheck.FollowerPrefix}{node.Leader?.Name}.";
             var problems = string.Join(' ', status.Problems);
-            return status.GetOwnProblems().Any()
+            return status.GetOwnProblems().Any(each => !each.GetKind().IsAdvice())
                 ? HealthCheckResult.Degraded(problems)
                 : HealthCheckResult.Healthy($"{role} {problems}".TrimEnd());
         }

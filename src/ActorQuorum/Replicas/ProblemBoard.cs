@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
@@ -8,10 +9,10 @@ namespace ActorQuorum.Replicas;
 internal sealed record NodeProblem(ProblemKind Kind, string Description, string Remedy);
 
 /// <summary>
-/// The current problems of a node, and those that other members have reported. The code that finds a problem sets and clears it. Any
-/// thread can use this class, and a call that changes nothing takes no lock.
+/// The current problems of a node, and those that other members have reported. The code that finds a problem sets and clears it, and
+/// this class logs both. Any thread can use it, and a call that changes nothing takes no lock.
 /// </summary>
-internal sealed class ProblemBoard(MemberId self = default)
+internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ulong, IReadOnlyList<MemberProblem>> _reported = [];
@@ -24,19 +25,43 @@ internal sealed class ProblemBoard(MemberId self = default)
     /// <inheritdoc cref="NodeStatus.Problems"/>
     public IReadOnlyList<MemberProblem> Published => _published;
 
+    /// <summary>The first of the node's own problems that makes it unfit to serve.</summary>
+    public NodeProblem? Unfitness { get; private set; }
+
+    /// <summary>Rises when a problem of the node itself begins or ends.</summary>
+    public int Changes { get; private set; }
+
     public NodeProblem? Find(ProblemKind kind) => _own.GetValueOrDefault(kind);
 
     public void Set(NodeProblem problem)
     {
-        if (Find(problem.Kind) == problem) return;
+        var earlier = Find(problem.Kind);
+        if (earlier == problem) return;
         lock (_gate) Publish(_own.SetItem(problem.Kind, problem));
+
+        // A description can have numbers that change all the time.
+        if (earlier?.Remedy == problem.Remedy) return;
+        logger?.Log(GetLevel(problem.Kind), "{Problem} {Remedy} ({Kind})", problem.Description, problem.Remedy, problem.Kind.ToName());
+    }
+
+    /// <summary>Sets a problem, or clears it if there is no description.</summary>
+    public void Show(ProblemKind kind, string? description, string remedy)
+    {
+        if (description is null) Clear(kind);
+        else Set(new(kind, description, remedy));
     }
 
     public void Clear(ProblemKind kind)
     {
         if (Find(kind) is null) return;
         lock (_gate) Publish(_own.Remove(kind));
+        logger?.LogInformation("The problem {Kind} of {Node} has ended", kind.ToName(), self.Name);
     }
+
+    /// <summary>Returns the kinds of problem that this node or another member has itself.</summary>
+    public IEnumerable<ProblemKind> KindsOf(MemberId member) => _published.Count == 0
+        ? []
+        : _published.Where(problem => problem.Member == member).Select(ProblemKinds.GetKind).Where(kind => !kind.IsAboutCluster());
 
     /// <summary>Replaces the problems of another member.</summary>
     public void SetReported(MemberId member, IReadOnlyList<MemberProblem> problems)
@@ -49,13 +74,24 @@ internal sealed class ProblemBoard(MemberId self = default)
         }
     }
 
+    private static LogLevel GetLevel(ProblemKind kind) => kind switch
+    {
+        ProblemKind.Starting or ProblemKind.CannotVote => LogLevel.Information,
+        ProblemKind.LostValues or ProblemKind.DamagedIndex or ProblemKind.UpkeepBlocked or ProblemKind.StateDiffers or ProblemKind.Corrupt
+            => LogLevel.Error,
+        _ => LogLevel.Warning,
+    };
+
     private void Publish(ImmutableSortedDictionary<ProblemKind, NodeProblem> own)
     {
+        var hasChanged = own.Count != _own.Count;
         _own = own;
+        Unfitness = own.Values.FirstOrDefault(problem => problem.Kind.MakesUnfit());
         _published = [.. own.Values.Select(ToPublic), .. _reported.Values.SelectMany(problems => problems)];
+        if (hasChanged) Changes++;
     }
 
-    private MemberProblem ToPublic(NodeProblem problem) => new(self, problem.Kind.ToName(), problem.Description, problem.Remedy)
+    private MemberProblem ToPublic(NodeProblem problem) => new(self.Id, problem.Kind.ToName(), problem.Description, problem.Remedy)
     {
         IsWarning = problem.Kind.GetSeverity() == Severity.Warning,
     };

@@ -50,8 +50,8 @@ internal enum ProblemKind
     /// <summary>The median flush of the last minutes took over 50 ms, or one in a hundred took over 250 ms.</summary>
     SlowFlushes = 18,
 
-    /// <summary>The machine has less than 512 MiB of disk space free, or allows fewer than 1,024 descriptors.</summary>
-    Undersized = 19,
+    /// <summary>Less than 512 MiB of disk space is free.</summary>
+    SmallDisk = 19,
 
     /// <summary>The node replays its log, or catches up for the first time since its start.</summary>
     Starting = 20,
@@ -77,6 +77,9 @@ internal enum ProblemKind
 
     /// <summary>The cluster has started empty, beside backups of its earlier data.</summary>
     BackupsOfOtherData = 28,
+
+    /// <summary>The process may open fewer than 1,024 descriptors.</summary>
+    FewDescriptors = 29,
 
     /// <summary>Another cluster counts the node as its member.</summary>
     OtherCluster = 30,
@@ -178,6 +181,10 @@ internal static class ProblemKinds
     public static bool IsAboutCluster(this ProblemKind kind) =>
         kind is ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.MemberUnreachable or ProblemKind.NoSpareVoter
             or ProblemKind.UpgradeUnfinished or ProblemKind.ClocksDiffer or ProblemKind.Corrupt;
+
+    /// <summary>Whether the problem only advises a better machine. It does not degrade the health check of a program.</summary>
+    public static bool IsAdvice(this ProblemKind kind) =>
+        kind is ProblemKind.SlowFlushes or ProblemKind.SmallDisk or ProblemKind.FewDescriptors;
 
     /// <summary>Whether the cluster refuses puts although it has a leader.</summary>
     public static bool RefusesWrites(this ProblemKind kind) => kind is ProblemKind.NoSpace or ProblemKind.Corrupt;

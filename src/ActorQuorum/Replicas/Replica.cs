@@ -30,7 +30,9 @@ internal sealed class Replica(
     public IPeers Peers => peers;
 
     public ReplicaView View { get; } =
-        new(storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0))
+        new(
+            storage.ClusterId, identity.Self, identity.Members, store.Publish(storage.Durable.Snapshot.Index, appliedTerm: 0),
+            getLogger("ActorQuorum.Node"))
         {
             StoredMembers = storage.Durable.LatestMembership(),
             Values = store.Values,
@@ -41,7 +43,7 @@ internal sealed class Replica(
         storage.Durable.Snapshot.Index, store.Revision, storage.RecoveredIndex);
 
     /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
-    public bool IsWithdrawn => Revisions.IsInDoubt || View.IsStateWrong;
+    public bool IsDivergent => Revisions.IsInDoubt || View.IsStateWrong;
 
     /// <summary>Whether this node compares revisions, but its leader's release does not.</summary>
     public bool HasOlderLeader =>

@@ -6,11 +6,13 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine;
+using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
 /// <summary>The values that a node's actors publish. Each value has one writer, and any thread can read it.</summary>
-internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first)
+internal sealed class ReplicaView(
+    ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first, ILogger? logger = null)
 {
     private readonly AdvertisedAddresses _addresses = new(self, firstMembers);
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
@@ -78,7 +80,15 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
         set => _isStopping = value;
     }
 
-    public ProblemBoard Problems { get; } = new(self.Id);
+    public ProblemBoard Problems { get; } = new(self, logger);
+
+    /// <summary>Why the node sends its clients to the other members, or null if it serves them.</summary>
+    public NodeProblem? Withdrawal => Problems.Find(ProblemKind.Removed) ?? Problems.Find(ProblemKind.Withdrawn);
+
+    /// <summary>How many more voters may fail, as the NodeActor last counted them.</summary>
+    public int SpareVoters { get; set; }
+
+    public RecentWrites RecentWrites { get; } = new();
 
     /// <summary>The progress of the start, if it is the reason why the node serves no requests. A missing leader comes first.</summary>
     public string? Starting => Core.Leader.IsNone ? null : Problems.Find(ProblemKind.Starting)?.Description;
@@ -147,6 +157,7 @@ internal sealed class ReplicaView(ulong clusterId, MemberInfo self, IReadOnlyLis
                 CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
                 Trouble = core.Trouble,
                 Problems = Problems.Published,
+                SpareVoters = SpareVoters,
                 Origin = Origin,
                 FeatureLevel = state.View.Level,
             };

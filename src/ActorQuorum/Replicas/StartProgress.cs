@@ -76,7 +76,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
             ProblemKind.Starting, progress,
             hasLeader ? "Wait, or use another member." : "Check that a majority of the members is running and connected."));
 
-        // The LeaderlessLog reports a missing leader.
+        // A missing leader is a problem of its own.
         if (!hasLeader || now < _nextLogAt) return;
         _nextLogAt = now + LogPeriod;
         node.Logger.LogInformation("{Progress}", progress.TrimEnd('.'));

@@ -25,10 +25,8 @@ internal static class TroubleText
     /// <summary>Why a node cannot do its job, and what to do. Null if it can, even if it has lost some values.</summary>
     public static string? GetProblem(this NodeStatus status) =>
         status.Trouble != MemberTrouble.None ? $"{status.Trouble.Describe(status.Self.Name)} {status.Trouble.Advise()}"
-        : status.GetOwnProblems().FirstOrDefault(problem =>
-                problem.Is(ProblemKind.Starting) || problem.Is(ProblemKind.CannotCatchUp) || problem.Is(ProblemKind.DamagedIndex)
-                || problem.Is(ProblemKind.StateDiffers))
-            is { } problem ? problem.ToString()
+        : status.GetOwnProblems().FirstOrDefault(problem => problem.GetKind().GetSeverity() == Severity.NotReady) is { } problem
+            ? problem.ToString()
         : status.CanVote ? null
         : "the cluster has not accepted this node's data directory yet, so the node cannot vote";
 }

@@ -72,7 +72,7 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
 
         // The members can withdraw before this put is answered.
         await Record.ExceptionAsync(() => nodes[2].Store.PutAsync("next", "entry"));
-        await Eventually.HoldsAsync("all members withdraw", () => nodes.All(node => node.Replica.IsWithdrawn), () => "");
+        await Eventually.HoldsAsync("all members withdraw", () => nodes.All(node => node.Replica.IsDivergent), () => "");
     }
 
     private string[] Configure(string directory, string checkInterval) =>

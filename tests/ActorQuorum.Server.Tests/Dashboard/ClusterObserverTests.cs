@@ -31,136 +31,47 @@ public sealed class ClusterObserverTests
     }
 
     [Fact]
-    public void An_unreachable_member_is_reported_with_its_address()
+    public void Each_member_is_shown_with_its_role_level_and_sizes()
     {
-        var overview = Observe(Leader, Up(1), Up(2), Down(3));
-        (overview.Headline, overview.Explanation)
-            .ShouldBe(("Working, but needs attention", "If one more member fails, the cluster stops serving clients."));
-        overview.Notices.ShouldHaveSingleItem().ShouldBe(new()
-        {
-            Severity = Health.Impaired,
-            Problem = "n3 cannot be reached.",
-            Remedy = "Start it, or check the network between this node and n3:1.",
-        });
-        overview.Members[2].Role.ShouldBe("unreachable");
-    }
+        var full = Up(2, summary => summary with { StateSizeBytes = 5, ValueBytes = 995 }) with { SupportedLevel = 3 };
 
-    [Fact]
-    public void The_members_that_keep_the_level_from_rising_are_named()
-    {
-        var overview = Observe(Leader, Up(1) with { SupportedLevel = 3 }, Up(2) with { SupportedLevel = 2 }, Down(3));
-        (overview.FeatureLevel, overview.Members[0].SupportedLevel, overview.Members[1].SupportedLevel).ShouldBe((2, 3, 2));
-        overview.Notices[^1].ShouldBe(new()
-        {
-            Severity = Health.Good,
-            Problem = "The cluster is still at feature level 2.",
-            Remedy = "The level rises once a newer release runs on n2, n3. After that, no member can go back.",
-        });
-    }
+        var overview = Observe(Leader, Up(1), full, Down(3));
 
-    [Fact]
-    public void A_member_that_is_too_old_is_reported_as_such() =>
-        Observe(Leader, Up(1), Up(2), Silent(3) with { SupportedLevel = 1 }).Notices.ShouldHaveSingleItem().ShouldBe(new()
-        {
-            Severity = Health.Impaired,
-            Problem = "n3 runs a release that is too old for this cluster.",
-            Remedy = "Upgrade it. It supports feature level 1, and the cluster is at level 2.",
-        });
-
-    [Fact]
-    public void A_member_with_a_hung_disk_does_not_count_as_a_spare()
-    {
-        var overview = Observe(Leader, Up(1), Up(2), Up(3, summary => summary with { Trouble = MemberTrouble.DiskHung }));
-        (overview.Health, overview.Explanation).ShouldBe((Health.Impaired, "If one more member fails, the cluster stops serving clients."));
-        overview.Notices.ShouldHaveSingleItem().Problem.ShouldStartWith("The disk of n3 does not complete its writes");
-    }
-
-    [Fact]
-    public void A_node_without_a_quorum_reports_how_many_members_are_needed()
-    {
-        var overview = Observe(s_noLeader, Up(1), Down(2), Down(3));
-        (overview.Health, overview.Headline).ShouldBe((Health.Bad, "No quorum"));
-        overview.Explanation.ShouldStartWith("1 of 3 voting members can be reached from here, and 2 are needed.");
-        overview.Notices.Select(notice => notice.Problem).ShouldBe(["n2 cannot be reached.", "n3 cannot be reached."]);
+        (overview.FeatureLevel, overview.Members[1].SupportedLevel, overview.Members[2].Role).ShouldBe((2, 3, "unreachable"));
+        (overview.Members[1].StateSizeBytes, overview.Members[1].StoreSizeBytes).ShouldBe((5, 1000));
     }
 
     [Theory]
-    [InlineData(14, false)]
-    [InlineData(15, true)]
-    public void Recovery_is_mentioned_only_after_a_long_outage_and_with_its_risk(int minutes, bool isMentioned)
+    [InlineData("lost-values", true, "Working, but needs attention", false)]
+    [InlineData("of-a-later-release", true, "Working, but needs attention", false)]
+    [InlineData("starting", true, "Starting", false)]
+    [InlineData("no-space", true, "Client requests are being refused", true)]
+    [InlineData("corrupt", true, "Client requests are being refused", true)]
+    [InlineData("member-unreachable", false, "Electing a leader", false)]
+    [InlineData("no-quorum", false, "No quorum", true)]
+    [InlineData("no-leader", false, "No leader", true)]
+    [InlineData("removed", false, "This node was removed from the cluster", true)]
+    public void The_problems_decide_the_headline_and_an_outage_comes_first(string kind, bool hasLeader, string headline, bool isOutage)
     {
-        var overview = new ClusterObserver(leaderlessSince: TimeSpan.Zero)
-            .Observe(CreateStatus(s_noLeader), new([Up(1), Down(2), Down(3)], AlarmSet.None), TimeSpan.FromMinutes(minutes));
-        overview.Notices[^1].Remedy.Contains("can lose acknowledged writes", StringComparison.Ordinal).ShouldBe(isMentioned);
-    }
+        MemberProblem[] problems = [new(Leader, "slow-disk", "Slow.", "Wait."), new(Leader, kind, "Bad.", "Act.")];
 
-    [Fact]
-    public void A_missing_leader_is_reported_as_an_election_at_first_and_later_as_a_fault()
-    {
-        Observe(s_noLeader, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
-        _now += TimeSpan.FromSeconds(6);
-        Observe(s_noLeader, Up(1), Up(2), Up(3)).Headline.ShouldBe("No leader");
-        Observe(Leader, Up(1), Up(2), Up(3)).Headline.ShouldBe("Healthy");
-        Observe(s_noLeader, Up(1), Up(2), Up(3)).Headline.ShouldBe("Electing a leader");
+        var overview = _observer.Observe(CreateStatus(hasLeader ? Leader : s_noLeader) with { Problems = problems }, new([Up(1)]), _now);
+
+        var health = isOutage ? Health.Bad : Health.Impaired;
+        (overview.Health, overview.Headline).ShouldBe((health, headline));
+        overview.Notices[isOutage ? 0 : 1].ShouldBe(new Notice { Severity = health, Problem = "Bad.", Remedy = "Act." });
     }
 
     [Fact]
     public void The_first_start_waits_for_all_members() =>
-        Observe(s_noLeader, Up(1, summary => summary with { CanVote = false }), Down(2)).Headline.ShouldBe("Waiting for all members");
-
-    [Fact]
-    public void A_removed_node_reports_its_removal() =>
-        Observe(s_noLeader, Up(2), Up(3)).Headline.ShouldBe("This node was removed from the cluster");
-
-    [Fact]
-    public void An_alarm_is_listed_first_and_includes_its_remedy()
-    {
-        var alarms = new AlarmSet([], [new(AlarmType.Nospace, 2)]);
-        var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), Up(2), Down(3)], alarms), _now);
-        (overview.Health, overview.Headline).ShouldBe((Health.Bad, "Client requests are being refused"));
-        overview.Notices[0].Problem.ShouldBe("n2 has no space left. Writes are refused.");
-        overview.Notices[0].Remedy.ShouldStartWith("Free space on its disk");
-    }
-
-    [Theory]
-    [InlineData(100, 5, "memory quota", "storage.quota")]
-    [InlineData(5, 995, "disk quota", "storage.disk-quota")]
-    public void The_notices_name_the_quota_that_is_full(long memoryBytes, long valueBytes, string quota, string setting)
-    {
-        var full = Up(2, summary => summary with
-        {
-            StateSizeBytes = memoryBytes, StateQuotaBytes = 100, ValueBytes = valueBytes, DiskQuotaBytes = 1000,
-        });
-        var overview = _observer.Observe(CreateStatus(Leader), new([Up(1), full], new([], [new(AlarmType.Nospace, 2)])), _now);
-
-        overview.Notices.Single().Problem.ShouldBe("n2 has no space left. Writes are refused.");
-        overview.Notices.Single().Remedy.ShouldStartWith($"Its {quota} is full: delete keys, or raise {setting}.");
-        (overview.Members[1].StateSizeBytes, overview.Members[1].StoreSizeBytes).ShouldBe((memoryBytes, memoryBytes + valueBytes));
-    }
-
-    [Theory]
-    [InlineData("lost-values", "Working, but needs attention")]
-    [InlineData("starting", "Starting")]
-    public void The_problems_of_a_member_are_listed_with_their_remedies(string kind, string headline)
-    {
-        var overview = Observe(Leader, Up(1, summary => summary with { Problems = [new(default, kind, "Bad.", "Act.")] }), Up(2), Up(3));
-        (overview.Health, overview.Headline).ShouldBe((Health.Impaired, headline));
-        overview.Notices.ShouldBe([new Notice { Severity = Health.Impaired, Problem = "Bad.", Remedy = "Act." }]);
-    }
-
-    [Fact]
-    public void Damage_is_reported_without_changing_the_health()
-    {
-        var overview = Observe(Leader, Up(1), Up(2, summary => summary with { DamagedValues = 4, HealedValues = 3 }), Up(3));
-        overview.Headline.ShouldBe("Healthy");
-        overview.Notices.Single().Problem.ShouldBe("n2 has found damaged values on its disk, and has healed 3 since it started.");
-    }
+        _observer.Observe(CreateStatus(s_noLeader) with { Term = 0, CanVote = false }, new([Up(1), Down(2)]), _now)
+            .Headline.ShouldBe("Waiting for all members");
 
     [Fact]
     public void A_busy_member_may_miss_a_survey()
     {
         Observe(Leader, Up(1), Up(2), Up(3));
-        Observe(Leader, Up(1), Up(2), Silent(3)).Headline.ShouldBe("Healthy");
+        Observe(Leader, Up(1), Up(2), Silent(3)).Members[2].Role.ShouldBe("follower");
         _now += TimeSpan.FromSeconds(3);
         Observe(Leader, Up(1), Up(2), Silent(3)).Members[2].Role.ShouldBe("silent");
     }
@@ -233,7 +144,8 @@ public sealed class ClusterObserverTests
 
     private ClusterOverview Observe(MemberId leader, params ImmutableArray<SurveyedMember> members)
     {
-        var overview = _observer.Observe(CreateStatus(leader), new(members, AlarmSet.None), _now);
+        var status = CreateStatus(leader) with { Members = [.. members.Select(one => one.Member)], SpareVoters = (members.Length - 1) / 2 };
+        var overview = _observer.Observe(status, new(members), _now);
         _now += s_second;
         return overview;
     }

@@ -79,7 +79,7 @@ public sealed class HistoryTests
         ImmutableArray<SurveyedMember> members =
             [.. summaries.Select((summary, i) => new SurveyedMember(new(new((ulong)i + 1), "", "", ""), IsConnected: true, summary))];
         var status = new NodeStatus { ClusterId = 1, Self = members[0].Member, Members = [], Leader = new(2) };
-        var sample = _sampler.Add(status, keys: 0, new(members, AlarmSet.None), _now);
+        var sample = _sampler.Add(status, keys: 0, new(members), _now);
         _now += ClusterHistory.Period;
         return sample;
     }

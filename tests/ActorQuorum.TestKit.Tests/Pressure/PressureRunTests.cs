@@ -78,6 +78,21 @@ public sealed class PressureRunTests
         missing.ShouldBeEmpty();
     }
 
+    [Fact]
+    [Trait("Length", "long")]
+    public void The_first_seeds_with_a_sick_minority_pass_and_reach_every_sickness()
+    {
+        var missing = Enum.GetValues<Sickness>().ToHashSet();
+        for (ulong seed = 1; seed <= MaxSweepSeeds && missing.Count > 0; seed++)
+        {
+            var run = new SickMinorityRun(new() { Seed = seed });
+            Should.NotThrow(run.Execute, $"aq simulate --seed {seed} --runs sick");
+            missing.ExceptWith(run.Sicknesses);
+        }
+
+        missing.ShouldBeEmpty();
+    }
+
     /// <summary>Also checks the shape, because a change to <see cref="LoadShape.Draw"/> gives a seed another one.</summary>
     private static PressureRun Run(ulong seed, LoadKind kind, params Hardship[] hardships)
     {

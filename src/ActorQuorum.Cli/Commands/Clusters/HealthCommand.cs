@@ -14,21 +14,29 @@ internal static class HealthCommand
     {
         var client = new ClientOptions(OutputFormat.Simple);
         var live = new Option<bool>("--live") { Description = "Check only that the node works, even if it has no quorum." };
+        var ready = new Option<bool>("--ready")
+        {
+            Description = "Check only readiness, which a full store passes. Use it where a failure takes the node out of service.",
+        };
         var command = new DocumentedCommand(
             "health",
-            "Checks that each endpoint is ready to serve clients. Exits with 0 if all are, and with 1 otherwise. It needs no login.",
+            "Checks that each endpoint is ready, and that the cluster accepts writes. Exits with 1 otherwise. It needs no login.",
             "aq health",
             "aq health --live --endpoints 127.0.0.1:2391 --timeout 2s")
         {
-            live,
+            live, ready,
         };
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);
             var isLive = parsed.GetValue(live);
+            var needsWrites = !isLive && !parsed.GetValue(ready);
             var results = await Task.WhenAll(etcd.Endpoints.Select(async endpoint =>
-                new Result(endpoint.Address, await HealthAnswer.AskAsync(endpoint, isLive, client.Timeout(parsed)))));
+            {
+                var answer = await HealthAnswer.AskAsync(endpoint, isLive, client.Timeout(parsed));
+                return new Result(endpoint.Address, needsWrites ? answer with { Failure = answer.Failure ?? answer.Refusal } : answer);
+            }));
             Print(results, isLive ? "live" : "ready", client.Format(parsed));
 
             // Every failure has the code 1, because Docker reserves other codes.

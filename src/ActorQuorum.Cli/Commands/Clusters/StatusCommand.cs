@@ -125,6 +125,8 @@ internal static class StatusCommand
                 details.AddRow(Markup.Escape(row.Name), Markup.Escape(Version(status)), Level(status), Markup.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
         SpaceOutput.PrintTable(rows.Select(row => (row.Name, row.Status)));
+        if (ProblemOutput.DescribeSpareVoters(rows.Select(row => row.Status).OfType<StatusResponse>()) is { } spare)
+            Console.WriteLine(spare);
         foreach (var row in rows) PrintErrors(row);
     }
 

@@ -42,13 +42,14 @@ internal static class SimulateCommand
         protocol.AcceptOnlyFromAmong("raft", "constant");
         var runs = new Option<string>("--runs")
         {
-            Description = "The runs of each seed with Raft: faults, pressure, all (those two), or journal. "
+            Description = "The runs of each seed with Raft: faults, pressure, all (those two), journal, or sick. "
                 + "Under pressure, the seed draws a load for three nodes with small disks. A journal grows to several clusters. "
+                + "With sick, a minority has lasting trouble with its disks. "
                 + "Both ignore --nodes, --duration and --faults.",
             HelpName = "NAME",
             DefaultValueFactory = _ => "all",
         };
-        runs.AcceptOnlyFromAmong("all", "faults", "pressure", "journal");
+        runs.AcceptOnlyFromAmong("all", "faults", "pressure", "journal", "sick");
         var trace = new Option<string?>("--trace")
         {
             Description = "Write all events of the run to a file (only with one seed).", HelpName = "FILE",
@@ -70,7 +71,7 @@ internal static class SimulateCommand
         {
             var range = ParseSeedRange(parsed.GetValue(seed), parsed.GetValue(seeds));
             var chosenRuns = parsed.GetValue(runs)!;
-            if (chosenRuns is "pressure" or "journal" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
+            if (chosenRuns is "pressure" or "journal" or "sick" && (parsed.GetValue(view) || parsed.GetValue(protocol) == "constant"))
             {
                 throw new CommandFailedException(
                     ExitCode.Usage, $"--runs {chosenRuns} works neither with --view nor with --protocol constant.");
@@ -120,6 +121,13 @@ internal static class SimulateCommand
             var journals = new JournalBatch(file, range);
             await SweepAsync(journals, range, () => "seeds of a growing journal", cancellationToken);
             return journals.Report();
+        }
+
+        if (runs == "sick")
+        {
+            var sick = new SickMinorityBatch(file, range);
+            await SweepAsync(sick, range, () => "seeds with a sick minority", cancellationToken);
+            return sick.Report();
         }
 
         if (runs != "pressure" && await FindFailureAsync(settings, file, range, cancellationToken) is { } failed)

@@ -19,7 +19,11 @@ internal abstract record MembershipChange
 /// Adds members as learners, and promotes them together once all have caught up. The request completes as soon as they are learners,
 /// because the caller starts their processes only afterwards. They remain learners if they do not catch up within the timeout.
 /// </summary>
-internal sealed record AttachMembers(ImmutableArray<Newcomer> Newcomers, TimeSpan Timeout) : MembershipChange;
+internal sealed record AttachMembers(ImmutableArray<Newcomer> Newcomers, TimeSpan Timeout) : MembershipChange
+{
+    /// <summary>The longest timeout that a log entry can hold. It never expires.</summary>
+    public static readonly TimeSpan Forever = TimeSpan.FromDays(365);
+}
 
 /// <summary>Adds non-voting members, which remain learners until they are explicitly promoted.</summary>
 internal sealed record AddLearners(ImmutableArray<Newcomer> Newcomers) : MembershipChange;

@@ -99,5 +99,5 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
     }
 
     private bool IsReady(SimulatedNode node) =>
-        node.IsRunning && node.Process!.PausedUntil <= cluster.Now && !node.Actors!.View.Core.Leader.IsNone;
+        node.IsRunning && node.Process!.PausedUntil <= cluster.Now && node.Actors!.View is { Core.Leader.IsNone: false, Withdrawal: null };
 }

@@ -92,6 +92,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public bool IsCut(MemberId from, MemberId to) => _links.IsCut(from, to);
 
+    /// <summary>Whether a connection from one node to another could be open.</summary>
+    public bool AreLinked(MemberId from, MemberId to) => _endpoints.ContainsKey(to) && !IsCut(from, to) && !IsCut(to, from);
+
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
     {

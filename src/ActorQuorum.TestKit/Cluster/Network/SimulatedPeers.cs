@@ -38,7 +38,7 @@ internal sealed class SimulatedPeers(
         if (_peers.Remove(member)) network.Disconnect(self, member);
     }
 
-    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member));
+    public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.Contains(member) && network.AreLinked(self, member));
 
     public int? GetSupportedLevel(MemberId member) => network.GetSupportedLevel(self, member);
 }

@@ -4,7 +4,6 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Replicas;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
@@ -63,7 +62,6 @@ internal sealed class ClaimWatch(ActorHost context, Replica node, RaftCore core)
         if (isReported) return;
         var remedy = core.CanVote ? Remedy : $"To join that cluster, restart {node.Name} with cluster.join or --join.";
         node.View.Problems.Set(new(ProblemKind.OtherCluster, description, remedy));
-        node.Logger.LogWarning("{Problem} {Remedy}", description, remedy);
     }
 
     private bool IsFoundedByAccident(RaftMessage claim)

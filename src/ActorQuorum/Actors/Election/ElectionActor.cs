@@ -62,7 +62,7 @@ internal sealed class ElectionActor(ActorHost context, Replica node, RaftCore co
                 break;
             case Tick tick: OnTick(tick); break;
             case HandOver handOver:
-                if (core.Role == Role.Leader) _fitness.Resign(_context.Now);
+                if (core.Role == Role.Leader && node.View.Problems.Unfitness is null) _fitness.Resign(_context.Now);
                 Step(handOver);
                 break;
             case Unreachable unreachable:

@@ -11,7 +11,7 @@ internal sealed class HeartbeatMarks(Replica node)
 
     public Heartbeat AddTo(Heartbeat heartbeat, TimeSpan now)
     {
-        if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || node.IsWithdrawn) return heartbeat;
+        if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || node.IsDivergent) return heartbeat;
         if (node.Store.Commands.SupportedLevel < FeatureLevel.Outcomes) return heartbeat;
         _dueAt[heartbeat.To] = now + (node.Options.Election.Heartbeat / 2);
         return heartbeat with { Applied = node.Revisions.Newest };

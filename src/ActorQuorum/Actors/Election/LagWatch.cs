@@ -1,6 +1,5 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Replicas;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
@@ -54,13 +53,6 @@ internal sealed class LagWatch(Replica node)
     private void Report(ProblemKind kind, string? description)
     {
         const string Remedy = "If the number does not fall, check that member's log, disk, processors and network, or write less.";
-        if (description is null)
-        {
-            node.View.Problems.Clear(kind);
-            return;
-        }
-
-        if (node.View.Problems.Find(kind) is null) node.Logger.LogWarning("{Problem} {Remedy}", description, Remedy);
-        node.View.Problems.Set(new(kind, description, Remedy));
+        node.View.Problems.Show(kind, description, Remedy);
     }
 }

@@ -9,8 +9,8 @@ namespace ActorQuorum.Actors.Election;
 
 /// <summary>
 /// Drops the leader's entries while the disk has no room for them, because a failed write to the log would stop the node. The leader sends
-/// them again, as after any lost message. Small messages always pass, because they may be the deletes that free space. If no room
-/// appears, the node asks for a snapshot, because the log can pass through larger states than the current one.
+/// them again, as after any lost message. If the cluster needs this node, small messages pass, because they may be the deletes that free
+/// space. If no room appears, the node asks for a snapshot, because the log can pass through larger states than the current one.
 /// </summary>
 internal sealed class LogRoom(ActorHost context, Replica node)
 {
@@ -37,9 +37,10 @@ internal sealed class LogRoom(ActorHost context, Replica node)
 
         // Committed entries can wait for a snapshot that trims a long log, and that snapshot needs half of the reserve.
         var quarterBytes = node.Options.Log.ReserveBytes / 4;
-        var canWait = last.Index <= append.CommitIndex && node.View.LogSizeBytes > disk.LogBytes;
+        var isSpare = node.IsFullAndSpare(node.Self);
+        var canWait = isSpare || (last.Index <= append.CommitIndex && node.View.LogSizeBytes > disk.LogBytes);
         var keptBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
-        var isSmall = sizeBytes <= Math.Min(SmallBytes, quarterBytes / 2);
+        var isSmall = !isSpare && sizeBytes <= Math.Min(SmallBytes, quarterBytes / 2);
         if (disk.IsOutdated(sizeBytes))
         {
             context.Storage.Tell(new MeasureSpace());

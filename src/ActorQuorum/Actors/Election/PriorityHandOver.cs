@@ -183,8 +183,8 @@ internal sealed class LeaderFitness(Replica node)
     public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
     {
         _committed.Follow(commitIndex, now);
-        return now >= _declinesUntil && appliedIndex >= _committed.Value && !node.IsWithdrawn
-            && node.View is { IsStopping: false, DiskSpace: DiskSpace.Enough } && !HasAlarm(node.View, node.Self);
+        return now >= _declinesUntil && appliedIndex >= _committed.Value && !node.IsDivergent
+            && node.View is { IsStopping: false, DiskSpace: DiskSpace.Enough, Problems.Unfitness: null } && !HasAlarm(node.View, node.Self);
     }
 }
 

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;
 
-/// <summary>Logs the trouble of this node and of its followers once, and replaces a data directory that the cluster cannot use.</summary>
+/// <summary>Reports this node's trouble, logs that of its followers, and replaces a data directory that the cluster cannot use.</summary>
 internal sealed class TroubleWatch(Replica node)
 {
     /// <summary>How long to wait before asking again, because a restart can fail.</summary>
@@ -13,13 +13,13 @@ internal sealed class TroubleWatch(Replica node)
 
     private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
     private TimeSpan _nextReplacement;
-    private bool _isSlow;
+    private MemberTrouble _shown;
     private bool _isCopy = node.Copy is not null;
 
     public void Check(RaftCore core, TimeSpan now)
     {
-        Report(core.Self, core.Trouble);
-        ReportPace(core.SlowDisk);
+        ReportPace(core.SlowDisk, now);
+        if (core.Trouble != _shown) Show(core.Trouble);
         if (_isCopy) ReportCopy(core, node.Copy!);
         if (!core.NeedsNewDirectory || now < _nextReplacement) return;
         _nextReplacement = now + s_retryPause;
@@ -58,26 +58,34 @@ internal sealed class TroubleWatch(Replica node)
             var remedy = "If no leader is elected, start all voters. "
                 + $"If you cannot, and this is the member's newest data, delete {stamp.Path} and restart it.";
             node.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
-            node.Logger.LogWarning("{Problem} {Remedy}", description, remedy);
         }
     }
 
-    private void ReportPace(SlowWrite? write)
+    private void Show(MemberTrouble trouble)
     {
-        if (write.HasValue == _isSlow) return;
-        _isSlow = write.HasValue;
-        if (write is not { } slow)
+        _shown = trouble;
+        var description = trouble == MemberTrouble.None ? null : trouble.Describe(node.Name);
+        var isHung = trouble == MemberTrouble.DiskHung;
+        node.View.Problems.Show(ProblemKind.DiskHung, isHung ? description : null, trouble.Advise());
+        node.View.Problems.Show(ProblemKind.OutdatedDirectory, isHung ? null : description, trouble.Advise());
+    }
+
+    private void ReportPace(SlowWrite? asLeader, TimeSpan now)
+    {
+        string? description = null;
+        if (asLeader is { } slow && node.View.RecentWrites.HasLateOne(now))
         {
-            node.View.Problems.Clear(ProblemKind.SlowDisk);
-            node.Logger.LogInformation("The disk of {Member} is fast again", node.Name);
-            return;
+            description = FormattableString.Invariant(
+                $"The disk of {node.Name} is slow: a write took at least {slow.Own.TotalMilliseconds:F0} ms, ")
+                + FormattableString.Invariant($"and its followers needed {slow.Quorum.TotalMilliseconds:F0} ms.");
+        }
+        else if (node.View.RecentWrites.AreSlow(now))
+        {
+            description = $"The disk of {node.Name} is slow: each write takes more than half a second.";
         }
 
-        var description = FormattableString.Invariant(
-            $"The disk of {node.Name} is slow: a write took at least {slow.Own.TotalMilliseconds:F0} ms, ")
-            + FormattableString.Invariant($"and its followers needed {slow.Quorum.TotalMilliseconds:F0} ms.");
-        const string Remedy = "It hands over, and leaves the lead to the others until its writes are fast again. Check that disk.";
-        node.View.Problems.Set(new(ProblemKind.SlowDisk, description, Remedy));
-        node.Logger.LogWarning("{Problem} {Remedy}", description, Remedy);
+        node.View.Problems.Show(
+            ProblemKind.SlowDisk, description,
+            "Check that disk. The member leaves the work to the others until its writes are fast again.");
     }
 }

@@ -1,5 +1,4 @@
 using ActorQuorum.Replicas;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Processors;
 
@@ -32,7 +31,7 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
         $"The process of {node.Name} has ended twice in a processor's handler, so {node.Name} calls handlers only while it leads.",
         "Find the cause in the last output of that process, correct the handler, and restart the member."));
 
-    public void OnHung(string processor, TimeSpan limit) => Report(new(
+    public void OnHung(string processor, TimeSpan limit) => node.View.Problems.Set(new(
         ProblemKind.ProcessorHangs,
         FormattableString.Invariant($"The processor '{processor}' has not returned on {node.Name} within {limit.TotalSeconds:0.#} s."),
         "Correct the handler, and restart the member to free its thread. If the handler needs more time, raise limits.request-timeout."));
@@ -52,20 +51,12 @@ internal sealed class ProcessorProblems(ActorHost context, Replica node)
         }
     }
 
-    /// <summary>Only the first report is logged, because every command can repeat it.</summary>
     private void ReportForAWhile(NodeProblem problem)
     {
         lock (_gate)
         {
-            if (_endsAt.ContainsKey(problem.Kind)) node.View.Problems.Set(problem);
-            else Report(problem);
+            node.View.Problems.Set(problem);
             _endsAt[problem.Kind] = context.Now + s_lifetime;
         }
-    }
-
-    private void Report(NodeProblem problem)
-    {
-        node.View.Problems.Set(problem);
-        node.Logger.LogWarning("{Problem} {Remedy}", problem.Description, problem.Remedy);
     }
 }

@@ -33,16 +33,16 @@ internal sealed class NodeActor : TurnActor
         (_context, _pending) = (context, pending);
         var duty = _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
         var space = new SpaceAlarms(duty);
-        var withdrawal = new Withdrawal(duty);
+        var repair = new StateRepair(duty);
         var admission = new WriteAdmission(duty);
         var leases = new LeaseKeeper(duty, () => space.HasRoom, admission);
 
         // The leases come after the other duties that can hold a request back, because admitting a request changes them.
         _duties =
         [
-            new MemberLinks(duty), withdrawal, new LevelRollout(duty), new LateCopies(duty), admission, space, new ProcessorRollout(duty),
-            leases, new AutoCompaction(duty), new StateChecks(duty, withdrawal), new MemberSurveys(duty),
-            new LeaderlessLog(node.ElectionLogger, node.View, node.Peers, () => duty.Now),
+            new MemberLinks(duty), repair, new Withdrawal(duty), new LevelRollout(duty), new LateCopies(duty), admission, space,
+            new ProcessorRollout(duty), leases, new AutoCompaction(duty), new StateChecks(duty, repair), new QuorumProblems(duty),
+            new MemberDifferences(duty), new MachineProblems(duty), new CorruptionProblem(duty), new MemberSurveys(duty),
             new WriteExpiry(duty), new DescriptorWatch(duty, node.Descriptors),
             new HeapWatch(duty, context.Lifetime, pending.Memory), new JournalStamps(duty), new OlderLeaderCheck(duty),
         ];

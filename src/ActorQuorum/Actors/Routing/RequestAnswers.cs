@@ -33,7 +33,7 @@ internal sealed class RequestAnswers(ActorHost context, Replica node, PendingReq
 
             if (request.Kind == RequestKind.Lease) AnswerLease(ready.Index, request);
             else if (request.ReplyTo is not ReplyToPeer follower) AnswerAt(ready.Index, request);
-            else if (pending.Remove(request)) follower.ReadAt(ready.Index, node.IsWithdrawn ? 0 : node.Revisions.Find(ready.Index));
+            else if (pending.Remove(request)) follower.ReadAt(ready.Index, node.IsDivergent ? 0 : node.Revisions.Find(ready.Index));
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class RequestAnswers(ActorHost context, Replica node, PendingReq
 
         // The view comes first, because an entry that differs is noticed before it is published.
         var view = node.View.State.View;
-        if (result is null && Withdrawal.FindRefusal(node, request) is { } refusal) pending.Fail(request, refusal.Error, refusal.Reason!);
+        if (result is null && StateRepair.FindRefusal(node, request) is { } refusal) pending.Fail(request, refusal.Error, refusal.Reason!);
         if (!pending.Remove(request)) return;
         if (result is null) request.ReplyTo.AnswerFrom(view);
         else request.ReplyTo.Answer(result);

@@ -42,7 +42,7 @@ internal sealed class RequestRouter(
         {
             AcceptCommand(request);
         }
-        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false } && !node.IsWithdrawn)
+        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false } && !node.IsDivergent)
         {
             node.Tally.LinearizableReads++;
             _reads.Add(request);
@@ -130,7 +130,7 @@ internal sealed class RequestRouter(
     public void OnOwnWriteApplied(OwnWrite write)
     {
         if (_session.Find(write.Number) is not { } request) return;
-        if (node.IsWithdrawn) pending.Abandon(request, "this member's result may be wrong");
+        if (node.IsDivergent) pending.Abandon(request, "this member's result may be wrong");
         else if (pending.Remove(request)) request.ReplyTo.Answer(write.Result);
     }
 
@@ -236,7 +236,7 @@ internal sealed class RequestRouter(
 
             // A full store must not refuse the retry of a write that has succeeded.
             if (request.Kind == RequestKind.Command && node.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
-                && node.View.State is var state && state.View.Revision >= earlier.Revision && !node.IsWithdrawn)
+                && node.View.State is var state && state.View.Revision >= earlier.Revision && !node.IsDivergent)
                 _answers.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);
             else pending.Refuse(request, hold.Error, hold.Reason!);

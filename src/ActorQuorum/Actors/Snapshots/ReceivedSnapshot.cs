@@ -134,7 +134,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 
     private void Load(KeyValueView current)
     {
-        _restore = node.Store.BeginRestore(node.IsWithdrawn ? null : current);
+        _restore = node.Store.BeginRestore(node.IsDivergent ? null : current);
         using var reader = new SnapshotReader(disk.Snapshots.Files.OpenRead(_path), _path, withHash: false);
         SnapshotFile.ReadState(reader, _restore, node.Store.Values, []);
     }

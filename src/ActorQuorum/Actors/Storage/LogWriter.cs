@@ -17,6 +17,7 @@ internal sealed class LogWriter(ActorHost context, Replica node)
     private List<PersistRequest> _writing = [];
     private (Action Write, Action Flush, Action Done)? _job;
     private Action? _closed;
+    private TimeSpan _writeBeganAt;
 
     /// <summary>Only the thread that set this flag, or its disk job, may use the log and <see cref="_writing"/>.</summary>
     private bool _isBusy;
@@ -86,8 +87,9 @@ internal sealed class LogWriter(ActorHost context, Replica node)
 
     private void WriteBatch()
     {
-        context.LogWrite.Begin(context.Now);
-        var (write, flush, done) = _job ??= (() => node.Log.Write(_writing), Flush, OnDurable);
+        _writeBeganAt = context.Now;
+        context.LogWrite.Begin(_writeBeganAt);
+        var (write, flush, done) = _job ??= (() => node.Log.Write(_writing), Flush, OnWritten);
         _disk.Run(write, flush, done);
     }
 
@@ -98,6 +100,16 @@ internal sealed class LogWriter(ActorHost context, Replica node)
         node.Tally.FsyncSeconds.Record((context.Now - startedAt).TotalSeconds);
     }
 
+    private void OnWritten()
+    {
+        var sizeBytes = 0L;
+        foreach (var persist in _writing) sizeBytes += GetSize(persist);
+        node.Disk?.OnWritten(sizeBytes);
+        var now = context.Now;
+        node.View.RecentWrites.Add(sizeBytes, now - _writeBeganAt, now);
+        OnDurable();
+    }
+
     private void OnDurable()
     {
         var (last, trim) = (_writing[^1], node.Log.TakeTrimJob());
@@ -106,7 +118,6 @@ internal sealed class LogWriter(ActorHost context, Replica node)
         context.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
         foreach (var persist in _writing)
         {
-            node.Disk?.OnWritten(GetSize(persist));
             foreach (var message in persist.OnceDurable)
             {
                 var wasSent = node.Peers.Send(message);

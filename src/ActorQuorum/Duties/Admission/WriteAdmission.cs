@@ -5,7 +5,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Admission;
 
@@ -184,7 +183,6 @@ internal sealed class WriteAdmission : IDuty
         {
             if (_behindSince is null || now - _lastBehindAt < 3 * s_settleTime) return;
             _behindSince = null;
-            if (isShown) _node.StorageLogger.LogInformation("The upkeep of the key index on {Node} has caught up.", _node.Name);
             _node.View.Problems.Clear(ProblemKind.IndexBacklog);
             return;
         }
@@ -194,7 +192,6 @@ internal sealed class WriteAdmission : IDuty
         if (isShown || now - _behindSince < s_settleTime) return;
         var work = backlog.ExcessLayers > 0 ? "merges its index files" : "writes its recent changes to index files";
         var description = $"{_node.Name} {work} more slowly than clients write. The leader slows the writers, unless a quorum keeps up.";
-        _node.StorageLogger.LogWarning("{Description} {Remedy}", description, Remedy);
         _node.View.Problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
     }
 }

@@ -1,4 +1,3 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 
@@ -22,17 +21,7 @@ internal sealed class BlockedMembers(DutyContext context, ClusterAlarm alarm)
     public void Help(IReadOnlyCollection<MemberId> shortMembers)
     {
         if (context.Now < _nextHelp || context.State.View.Level < FeatureLevel.BoundedSteps) return;
-        if (_node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null) HandOver(shortMembers);
-        else if (_hasRefused && alarm.IsReady && !shortMembers.Contains(_node.Self)) RepeatAlarm(shortMembers);
-    }
-
-    private void HandOver(IReadOnlyCollection<MemberId> shortMembers)
-    {
-        var others = context.Membership.Members.Where(member => member.IsVoter && member.Id != _node.Self).Select(member => member.Id);
-        var successor = others.Except(shortMembers).FirstOrDefault(id => _node.GetSupportedLevel(id) is not null);
-        if (successor.IsNone) return;
-        _nextHelp = context.Now + s_pause;
-        context.Tell(new HandOver(successor));
+        if (_hasRefused && alarm.IsReady && !shortMembers.Contains(_node.Self)) RepeatAlarm(shortMembers);
     }
 
     /// <summary>A follower falls behind by dropping an entry. Refused writes add none, so this adds one.</summary>

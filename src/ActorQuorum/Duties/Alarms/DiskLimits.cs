@@ -11,6 +11,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// <summary>
 /// Keeps the store small enough for the smallest disk of the cluster (docs/operate/sizing.md, "The size of the disk"). Each member tells
 /// all others its <see cref="DiskGauge.LimitBytes"/>, so that a later leader also knows the limit of a member that is down.
+/// Other files on a disk lower the cluster's limit only if no majority has more room.
 /// </summary>
 internal sealed class DiskLimits(DutyContext context)
 {
@@ -30,24 +31,32 @@ internal sealed class DiskLimits(DutyContext context)
     private (MemberId Member, long Bytes, bool IsSilent) _others = (MemberId.None, long.MaxValue, false);
     private TimeSpan _nextMeasurement;
 
+    /// <summary>Whether each quorum with more room needs this node.</summary>
+    private bool _isNeeded = true;
+
     /// <summary>The admitted commands that may not be applied yet, in two groups. Each has its expected last index.</summary>
     private (long Bytes, long LastIndex) _older;
     private (long Bytes, long LastIndex) _newer;
 
-    public long LimitBytes => Math.Min(OwnBytes, _others.Bytes);
+    public long LimitBytes => Math.Min(BindingBytes, _others.Bytes);
 
     /// <summary>The member whose disk sets <see cref="LimitBytes"/>.</summary>
-    public MemberId Smallest => OwnBytes <= _others.Bytes ? _node.Self : _others.Member;
+    public MemberId Smallest => BindingBytes <= _others.Bytes ? _node.Self : _others.Member;
 
     public MemberQuotas Quotas { get; } = new(context);
 
-    public bool IsOwnReached => FootprintBytes >= OwnBytes;
+    public bool IsOwnReached => FootprintBytes >= OwnBytes && IsReached;
 
     public bool IsReached => FootprintBytes >= LimitBytes;
 
     public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
     private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
+
+    private long WholeBytes => _node.Disk?.WholeLimitBytes ?? long.MaxValue;
+
+    /// <summary>The limit that this node's disk sets for the cluster.</summary>
+    private long BindingBytes => _isNeeded ? OwnBytes : WholeBytes;
 
     /// <summary>Holds a command back if another program has just filled the disk. A failed write to the log would stop the node.</summary>
     public Hold? HoldForMeasurement(int commandBytes)
@@ -85,10 +94,10 @@ internal sealed class DiskLimits(DutyContext context)
     /// </summary>
     public void OnReport(MemberId from, DiskLimit report)
     {
-        var bytes = report.Bytes;
+        var bytes = Math.Max(report.Bytes, report.WholeBytes);
         Quotas.OnReport(from, report);
         var highest = _reports.GetValueOrDefault(from).HighestBytes;
-        _reports[from] = new(bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
+        _reports[from] = new(report.Bytes, bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
         FindSmallest();
     }
 
@@ -105,6 +114,12 @@ internal sealed class DiskLimits(DutyContext context)
             context.Tell(new MeasureSpace());
         }
 
+        report = report with
+        {
+            WholeBytes = Math.Min(WholeBytes, DiskLimit.Unlimited),
+            Version = ProductVersion.Text,
+            ClockMs = Math.Max(0, context.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
+        };
         foreach (var member in context.MemberIds)
         {
             var isDue = member != _node.Self && context.Now >= _nextReports.GetValueOrDefault(member);
@@ -115,7 +130,7 @@ internal sealed class DiskLimits(DutyContext context)
 
     public string DescribeReached()
     {
-        var (member, bytes, isSilent) = OwnBytes <= _others.Bytes ? (_node.Self, OwnBytes, false) : _others;
+        var (member, bytes, isSilent) = BindingBytes <= _others.Bytes ? (_node.Self, BindingBytes, false) : _others;
         return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} has room for {bytes}; "
             + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
     }
@@ -137,14 +152,27 @@ internal sealed class DiskLimits(DutyContext context)
         foreach (var (member, report) in _reports.OrderBy(report => report.Key).ToList())
         {
             var isSilent = context.Now - report.ReceivedAt > s_reportLifetime;
+            var limit = isSilent || _node.IsFullAndSpare(member) ? report.HighestBytes : report.WholeBytes;
             if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
-            else if ((isSilent ? report.HighestBytes : report.Bytes) is { } bytes && bytes < _others.Bytes)
+            else if (limit is { } bytes && bytes < _others.Bytes)
                 _others = (member, bytes, isSilent);
         }
 
+        LimitToQuorum();
         Quotas.KeepOnly(_reports.Keys);
         _node.Disk?.ClusterLimitBytes = LimitBytes;
     }
+
+    /// <summary>Of the majority with the most room, the member with the least sets a limit.</summary>
+    private void LimitToQuorum()
+    {
+        var last = _node.GetVoters().Where(_node.Reaches).OrderByDescending(GetRoom).Take(_node.GetQuorumSize()).LastOrDefault();
+        _isNeeded = last == _node.Self;
+        if (!_isNeeded && GetRoom(last) < _others.Bytes) _others = (last, GetRoom(last), false);
+    }
+
+    private long GetRoom(MemberId member) =>
+        member == _node.Self ? OwnBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
 
     private void UpdateProblem(DiskGauge disk)
     {
@@ -156,9 +184,9 @@ internal sealed class DiskLimits(DutyContext context)
         else
             _node.View.Problems.Set(new(
                 ProblemKind.DiskNearlyFull,
-                $"{description} The cluster refuses puts when the store fills its room, or less than storage.reserve is free.",
+                $"{description} When it is full, the member withdraws, or the cluster refuses puts.",
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));
     }
 
-    private readonly record struct Report(long Bytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
+    private readonly record struct Report(long Bytes, long WholeBytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
 }

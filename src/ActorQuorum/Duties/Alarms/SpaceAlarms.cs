@@ -16,6 +16,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// <summary>
 /// Raises and clears the NOSPACE alarm. A member that is low on space reports this once a second, and the leader refuses commands that
 /// consume space while the reports keep arriving. A stopped member's alarm therefore clears quickly, and a healthy cluster sends nothing.
+/// A full disk is no shortage while a majority has room: its member withdraws instead.
 /// </summary>
 internal sealed class SpaceAlarms(DutyContext context) : IDuty
 {
@@ -29,6 +30,9 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     /// <summary>How long a shortage report stays valid. This spans several report periods, because messages can be lost.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
+
+    private static readonly Hold s_awaitsSuccessor =
+        new(QuorumError.NoSpace, "the leader's disk is nearly full, and no other member has taken over yet", CanWait: true);
 
     private readonly Replica _node = context.Node;
     private readonly DiskLimits _limits = new(context);
@@ -79,7 +83,9 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
             case FromPeer(var from, DiskLimit report): _limits.OnReport(from, report); break;
             case DiskSpaceChanged: Report(isOverQuota: false); break;
-            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading: _shortages[from] = (kind, context.Now); break;
+            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_node.IsFullAndSpare(from):
+                _shortages[from] = (kind, context.Now);
+                break;
         }
     }
 
@@ -97,6 +103,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
+        if (_node.IsFullAndSpare(_node.Self)) return s_awaitsSuccessor;
         Blocked.OnWriteRefused();
         var reason = disk != DiskSpace.Enough
                 ? $"the leader's disk is nearly full; free some space on {_node.Name}, and writes will resume automatically"
@@ -137,7 +144,12 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
 
     private void Report(bool isOverQuota)
     {
-        var shortage = _node.View.DiskSpace != DiskSpace.Enough ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
+        var isFull = _node.View.DiskSpace != DiskSpace.Enough;
+        _node.View.Problems.Show(
+            ProblemKind.DiskFull, isFull ? $"The disk of {_node.Name} has less than storage.reserve to spare." : null,
+            "Remove other files from that disk, or enlarge it. Never delete files in the data directory.");
+        var shortage = isFull ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
+        if (_node.IsFullAndSpare(_node.Self)) shortage = null;
         if (shortage is not { } kind) _shortages.Remove(_node.Self);
         else if (context.IsLeading) _shortages[_node.Self] = (kind, context.Now);
         else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
@@ -157,7 +169,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private void UpdateAlarms()
     {
         foreach (var (member, (_, reportedAt)) in _shortages.ToList())
-            if (context.Now - reportedAt > s_reportLifetime)
+            if (context.Now - reportedAt > s_reportLifetime || _node.IsFullAndSpare(member))
                 _shortages.Remove(member);
         if (!_alarm.IsReady) return;
         foreach (var member in _shortages.Keys.Except(_alarm.Members))

@@ -36,7 +36,13 @@ internal static class SpaceProblem
         if (view.Alarms.Activated.Any(alarm => alarm.Type == AlarmType.Nospace))
             return Create("a client has activated the alarm NOSPACE", "Find out why, and then run `etcdctl alarm disarm`.");
         if (view.Keys.Live >= SpaceAlarms.MaxKeys) return Create($"the store has {SpaceAlarms.MaxKeys} keys", "Delete keys.");
-        if (fullMember is not { } member) return null;
+        if (fullMember is not { } member)
+        {
+            var isExplained = context.Node.View.Problems.Published.Any(
+                problem => problem.Member != context.Node.Self && problem.Is(ProblemKind.NoSpace));
+            return view.Alarms.HasNoSpace && !isExplained ? Create("the alarm NOSPACE has not ended yet", "Wait a few seconds.") : null;
+        }
+
         return Create(
             $"the store fills its room on the disk of {context.Node.NameOf(member)}",
             "Delete keys and compact, or enlarge that disk. If that member is gone for good, remove it.");

@@ -21,7 +21,7 @@ internal sealed record RepairMember(MemberId Member, long CheckNumber);
 /// Detects state corruption. The leader periodically asks all voters for a hash of their state at the same revision. A voter
 /// that differs from the majority stops serving, and receives a snapshot from the leader.
 /// </summary>
-internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : IDuty
+internal sealed class StateChecks(DutyContext context, StateRepair repair) : IDuty
 {
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
     private const int AlarmSpeedupFactor = 10;
@@ -86,7 +86,7 @@ internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : 
             case FromPeer(var from, DigestMismatch(var number)) when from == context.Core.Leader && number == _answeredDigest:
                 _answeredDigest = 0;
                 _isStateNew = true;
-                withdrawal.Repair();
+                repair.Repair();
                 break;
             case StateHashed hashed: OnHashed(hashed); break;
         }
@@ -98,7 +98,7 @@ internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : 
         var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _node.Self.Value));
         if (hasAlarm == _hasOwnAlarm) return;
         _hasOwnAlarm = hasAlarm;
-        withdrawal.SetAccused(hasAlarm && !_isStateNew);
+        repair.SetAccused(hasAlarm && !_isStateNew);
     }
 
     /// <summary>Each voter knows when it last took part in a check. If one is due, a new leader first lets the members connect.</summary>
@@ -195,7 +195,7 @@ internal sealed class StateChecks(DutyContext context, Withdrawal withdrawal) : 
         {
             // A damaged leader hands over leadership so as not to spread its state. It first waits for its own CORRUPT alarm to be
             // raised, because the alarm makes the next leader repeat the check sooner.
-            if (_alarm.Members.Contains(_node.Self)) withdrawal.SetAccused(true);
+            if (_alarm.Members.Contains(_node.Self)) repair.SetAccused(true);
             return;
         }
 

@@ -36,19 +36,19 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
     private long _lastSurvey;
     private TimeSpan _nextReportAt;
     private bool _hadProblems;
-    private bool _wasWithdrawn;
+    private int _reportedChanges;
 
     public void Tick()
     {
         CompleteSurveys();
-        if (context.Now < _nextReportAt && _node.IsWithdrawn == _wasWithdrawn) return;
-        _wasWithdrawn = _node.IsWithdrawn;
+        if (context.Now < _nextReportAt && _node.View.Problems.Changes == _reportedChanges) return;
+        _reportedChanges = _node.View.Problems.Changes;
         _nextReportAt = context.Now + s_reportPeriod;
         _node.View.RecentFlushes.Follow(_node.Tally.FsyncSeconds, context.Now);
         _quotas.Update();
         ReportProblems();
         foreach (var (member, reportedAt) in _reportedAt)
-            if (context.Now - reportedAt > s_reportLifetime && _reportedAt.Remove(member))
+            if ((context.Now - reportedAt > s_reportLifetime || !context.MemberIds.Contains(member)) && _reportedAt.Remove(member))
                 _node.View.Problems.SetReported(member, []);
     }
 
@@ -65,7 +65,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
 
     private void Begin(Action<ClusterSurvey> answer)
     {
-        var survey = new Survey(++_lastSurvey, context.Now + s_timeout, members => answer(new(members, context.State.View.Alarms)));
+        var survey = new Survey(++_lastSurvey, context.Now + s_timeout, members => answer(new(members)));
         foreach (var member in _node.View.Members)
         {
             // Do not query disconnected members. The transport reconnects to them on its own.
@@ -86,6 +86,9 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
         CompleteSurveys();
         if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
         _node.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
+
+        // The same program may have filled this disk too. The sender must learn that before it withdraws.
+        if (reply.Summary.Problems.Any(problem => problem.Is(ProblemKind.DiskFull))) context.Tell(new MeasureSpace());
     }
 
     private void CompleteSurveys()
@@ -97,8 +100,8 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
     private void ReportProblems()
     {
         var hadProblems = _hadProblems;
-        _hadProblems = _node.View.Problems.All.Any();
-        if (!hadProblems && !_hadProblems) return;
+        _hadProblems = _node.View.Problems.KindsOf(_node.Self).Any();
+        if ((!hadProblems && !_hadProblems) || _node.View.IsDetached) return;
         var report = new SummaryReply(0, Summarize());
         foreach (var member in _node.View.Members)
             if (member.Id != _node.Self && _node.Peers.GetConnectionStatus(member.Id).IsConnected)
@@ -135,7 +138,7 @@ internal sealed class MemberSurveys(DutyContext context) : IDuty
             WriteDurations = _node.Tally.ProposalSeconds.Counts,
             FlushDurations = _node.Tally.FsyncSeconds.Counts,
             Elections = _elections.RecordsAt(context.Now),
-            Problems = [.. _node.View.Problems.Published.Where(problem => problem.Member == _node.Self)],
+            Problems = [.. _node.View.Status.GetOwnProblems().Take(PeerSummary.MaxProblems)],
         };
     }
 }
@@ -150,8 +153,8 @@ internal sealed record SurveyedMember(MemberInfo Member, bool IsConnected, PeerS
     public int? SupportedLevel { get; init; }
 }
 
-/// <summary>The status of all members, sorted by name, and the alarms known to the surveying node.</summary>
-internal sealed record ClusterSurvey(ImmutableArray<SurveyedMember> Members, AlarmSet Alarms);
+/// <summary>The status of all members, sorted by name.</summary>
+internal sealed record ClusterSurvey(ImmutableArray<SurveyedMember> Members);
 
 /// <summary>A pending status request to all reachable members. The NodeActor invokes the callback.</summary>
 internal sealed class Survey(long number, TimeSpan deadline, Action<ImmutableArray<SurveyedMember>> answer)

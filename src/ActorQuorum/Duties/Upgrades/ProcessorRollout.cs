@@ -4,7 +4,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Processors;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Duties.Upgrades;
 
@@ -30,7 +29,7 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
     {
         var node = context.Node;
         var hasChangedHandlers = context.State.View.Level < FeatureLevel.Outcomes
-            && (_hasChangedHandlers || (node.View.LastConditionIndex > 0 && node.IsWithdrawn && node.HasOlderLeader));
+            && (_hasChangedHandlers || (node.View.LastConditionIndex > 0 && node.IsDivergent && node.HasOlderLeader));
         if (hasChangedHandlers == _hasChangedHandlers) return;
         _hasChangedHandlers = hasChangedHandlers;
         if (!_lastQuestion.Asker.IsNone) Answer();
@@ -76,7 +75,6 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
             $"A handler of {node.Name} gives other results than that of the older leader, so all commands of processors are refused.",
             "Wait until this member serves clients again, and then finish the upgrade.");
         node.View.Problems.Set(problem);
-        node.Logger.LogWarning("{Problem} {Remedy}", problem.Description, problem.Remedy);
     }
 
     private void Answer() => context.Node.Peers.Send(

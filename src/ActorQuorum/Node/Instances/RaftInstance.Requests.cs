@@ -45,7 +45,7 @@ internal sealed partial class RaftInstance
     {
         var watched = _store.Watches.Source.History.Revision;
         var view = Actors.View.State.View;
-        return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsWithdrawn ? view : null;
+        return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
     }
 
     /// <inheritdoc cref="ILeaseKeeper.KeepAliveWithoutPool"/>

@@ -55,6 +55,7 @@ internal sealed class RaftInstruments : IDisposable
             () => _actors().Replica.Options.Election.Priority);
         Gauge("actorquorum.term", "{term}", "The current term of this node.", () => View.Core.Term);
         Gauge("actorquorum.proven", "{node}", "1 if this node can vote.", () => View.Core.CanVote ? 1 : 0);
+        Gauge("actorquorum.voters.spare", "{node}", "How many more voters may fail, as this node sees it.", () => View.SpareVoters);
         Gauges("actorquorum.problem", "{problem}", "1 while this node has this problem. Tags: kind.", () => MeasureProblems(View.Problems));
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those from before the start.",
@@ -152,7 +153,7 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.values.healed", "{value}", "Damaged values that were replaced by an intact copy.",
             () => View.Values?.Damaged.Totals.Healed ?? 0);
         Gauge(
-            "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free and writes are refused.",
+            "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free.",
             () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
         tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of a log flush. No write can be faster.");
         tally.BatchEntries = _meter.CreateHistogram(

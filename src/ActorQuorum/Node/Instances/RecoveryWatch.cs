@@ -1,7 +1,6 @@
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Joining;
 using ActorQuorum.Replicas;
-using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Node.Instances;
 
@@ -46,7 +45,6 @@ internal static class RecoveryWatch
         {
             var description = $"{node.Name} and the node at {other.Address} were both restored or recovered, and are separate clusters.";
             node.View.Problems.Set(new(ProblemKind.RecoveredTwice, description, Remedy));
-            node.Logger.LogWarning("{Problem} {Remedy}", description, Remedy);
         }
     }
 }

@@ -51,6 +51,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     private long _storeBytes;
     private long _reclaimBytes;
     private long _capacityBytes = long.MaxValue;
+    private long _sizeBytes = long.MaxValue;
     private (long Earlier, long Current, long StartedAt) _capacities;
 
     /// <summary>How long a measurement is used if little is written.</summary>
@@ -118,11 +119,10 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// The largest store with which this node can still catch up, reclaim space and start a new era, which copies the log. A sixteenth is
     /// left for garbage. On a disk that is too small for its settings, the store gets a quarter.
     /// </summary>
-    public long LimitBytes => Volatile.Read(ref _capacityBytes) is var capacity and < UnlimitedBytes
-        ? Math.Max(
-            (capacity - (2 * reserveBytes) - (2 * LogBytes) - Volatile.Read(ref _reclaimBytes)) / 16 * 15,
-            Math.Max(0, capacity - reserveBytes) / 4)
-        : long.MaxValue;
+    public long LimitBytes => GetLimit(CapacityBytes);
+
+    /// <summary>The <see cref="LimitBytes"/> that the disk would have without other files.</summary>
+    public long WholeLimitBytes => GetLimit(Math.Max(CapacityBytes, Volatile.Read(ref _sizeBytes)));
 
     /// <summary>Whether entries of this size take half of the log's largest share, or much of the free space.</summary>
     public bool IsLogTooLong(long sizeBytes) =>
@@ -171,12 +171,25 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         var (use, freeBytes) = (MeasureUse?.Invoke() ?? default, files.GetFreeBytes(directory));
         _storeBytes = use.StoreBytes;
         UpdateCapacity(Math.Min(freeBytes, UnlimitedBytes) + use.OwnBytes + TransferBytes, _measuredAt.Value);
+        UpdateSize(files.GetSizeBytes(directory));
         Volatile.Write(ref _reclaimBytes, Math.Min(use.FileBytes, _capacityBytes / ShareDivisor));
         Volatile.Write(ref _freeBytes, Math.Max(0, freeBytes));
         _isOutdated = false;
         return _space = freeBytes - KeptBytes >= reserveBytes ? DiskSpace.Enough
             : freeBytes >= reserveBytes / 4 ? DiskSpace.Low : DiskSpace.VeryLow;
     }
+
+    private long GetLimit(long capacityBytes)
+    {
+        if (capacityBytes >= UnlimitedBytes) return long.MaxValue;
+        var logBytes = Math.Min(UsualLogBytes, capacityBytes / ShareDivisor);
+        var roomBytes = capacityBytes - (2 * reserveBytes) - (2 * logBytes) - Volatile.Read(ref _reclaimBytes);
+        return Math.Max(roomBytes / 16 * 15, Math.Max(0, capacityBytes - reserveBytes) / 4);
+    }
+
+    /// <summary>A volume in a pool, as with ZFS, seems to shrink when other volumes grow. So its largest size counts.</summary>
+    private void UpdateSize(long bytes) =>
+        Volatile.Write(ref _sizeBytes, _sizeBytes < UnlimitedBytes ? Math.Max(_sizeBytes, bytes) : bytes);
 
     private void UpdateCapacity(long bytes, long now)
     {

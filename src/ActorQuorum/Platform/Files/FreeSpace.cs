@@ -11,14 +11,18 @@ internal static partial class FreeSpace
 {
     private const int Interrupted = 4;
 
-    public static long Measure(string directory)
+    public static long Measure(string directory) => MeasureDisk(directory).FreeBytes;
+
+    public static (long FreeBytes, long SizeBytes) MeasureDisk(string directory)
     {
-        if (OperatingSystem.IsWindows()) return WindowsFiles.MeasureFreeSpace(directory);
+        if (OperatingSystem.IsWindows()) return WindowsFiles.MeasureDisk(directory);
         var path = Path.GetFullPath(directory);
-        if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && TryGetStatus(path, out var status)) return status.AvailableBytes;
+        if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && TryGetStatus(path, out var status))
+            return (status.AvailableBytes, status.SizeBytes);
 
         // After a failure on Linux, this call fails too, with the exception that .NET uses for the error.
-        return new DriveInfo(path).AvailableFreeSpace;
+        var drive = new DriveInfo(path);
+        return (drive.AvailableFreeSpace, drive.TotalSize);
     }
 
     private static bool TryGetStatus(string path, out Status status)
@@ -44,5 +48,8 @@ internal static partial class FreeSpace
 
         /// <summary>Some network file systems report more space than a <see cref="long"/> holds.</summary>
         public readonly long AvailableBytes => long.CreateSaturating((UInt128)AvailableBlocks * BlockBytes);
+
+        /// <summary>The size without the free blocks that only root may use.</summary>
+        public readonly long SizeBytes => long.CreateSaturating(((Int128)Blocks - FreeBlocks + AvailableBlocks) * BlockBytes);
     }
 }

@@ -66,6 +66,9 @@ internal interface IFileSystem
 
     long GetFreeBytes(string directory);
 
+    /// <summary>Returns the space that would be free if the disk had no files.</summary>
+    long GetSizeBytes(string directory) => long.MaxValue;
+
     /// <summary>
     /// Locks the file at <paramref name="path"/> until the result is disposed or the process dies. Returns null if it is already locked, by
     /// another process or by this one. The result can be an <see cref="INamedFile"/>.

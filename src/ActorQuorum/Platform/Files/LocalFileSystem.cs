@@ -57,6 +57,8 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public long GetFreeBytes(string directory) => FreeSpace.Measure(directory);
 
+    public long GetSizeBytes(string directory) => FreeSpace.MeasureDisk(directory).SizeBytes;
+
     public IDisposable? TryLock(string path)
     {
         FileStream file;

@@ -61,12 +61,12 @@ internal static partial class WindowsFiles
     public static bool TryLink(string existing, string added) => CreateHardLink(Extend(added), Extend(existing), 0) != 0;
 
     /// <summary>Unlike <see cref="DriveInfo"/>, this works for a network share, and for a volume that is mounted in a folder.</summary>
-    public static long MeasureFreeSpace(string directory)
+    public static (long FreeBytes, long SizeBytes) MeasureDisk(string directory)
     {
         // A share's name must end with a backslash.
         var path = Extend(directory).TrimEnd('\\') + '\\';
-        return GetDiskFreeSpace(path, out var availableBytes, 0, 0) != 0
-            ? long.CreateSaturating(availableBytes)
+        return GetDiskFreeSpace(path, out var availableBytes, out var totalBytes, 0) != 0
+            ? (long.CreateSaturating(availableBytes), long.CreateSaturating(totalBytes))
             : throw CreateException(Marshal.GetLastPInvokeError(), $"Measuring the free space of {directory}");
     }
 
@@ -105,5 +105,5 @@ internal static partial class WindowsFiles
     private static partial int CreateHardLink(string added, string existing, nint security);
 
     [LibraryImport("kernel32", EntryPoint = "GetDiskFreeSpaceExW", SetLastError = true, StringMarshalling = StringMarshalling.Utf16)]
-    private static partial int GetDiskFreeSpace(string directory, out ulong availableBytes, nint totalBytes, nint freeBytes);
+    private static partial int GetDiskFreeSpace(string directory, out ulong availableBytes, out ulong totalBytes, nint freeBytes);
 }

@@ -212,6 +212,7 @@ internal static partial class MessageEncoding
         DiskLimit limit => new Wire.DiskLimit
         {
             Bytes = (ulong)limit.Bytes, KeyQuota = (ulong)limit.KeyQuotaBytes, StoreQuota = (ulong)limit.StoreQuotaBytes,
+            WholeBytes = (ulong)limit.WholeBytes, Version = limit.Version, ClockMs = (ulong)limit.ClockMs,
         },
         WritePace(var writes, var deletes) => new Wire.WritePace { WriteBytes = (ulong)writes, DeleteBytes = (ulong)deletes },
         DigestRequest m => new Wire.DigestRequest
@@ -288,6 +289,9 @@ internal static partial class MessageEncoding
     private static ArgumentException Unsendable(object message) =>
         new($"A {message.GetType().Name} cannot be sent to other nodes.", nameof(message));
 
-    private static DiskLimit ToDiskLimit(Wire.DiskLimit limit) =>
-        new(Number(limit.Bytes)) { KeyQuotaBytes = Number(limit.KeyQuota), StoreQuotaBytes = Number(limit.StoreQuota) };
+    private static DiskLimit ToDiskLimit(Wire.DiskLimit limit) => new(Number(limit.Bytes))
+    {
+        KeyQuotaBytes = Number(limit.KeyQuota), StoreQuotaBytes = Number(limit.StoreQuota), WholeBytes = Number(limit.WholeBytes),
+        Version = limit.Version.Length <= PeerSummary.MaxVersionLength ? limit.Version : "", ClockMs = Number(limit.ClockMs),
+    };
 }

@@ -89,6 +89,15 @@ internal sealed record DiskLimit(long Bytes) : PeerMessage
 
     /// <summary>The sender's <c>storage.disk-quota</c>, or zero.</summary>
     public long StoreQuotaBytes { get; init; }
+
+    /// <summary>The <see cref="Bytes"/> that the disk would hold without other files. Zero before 0.12.0.</summary>
+    public long WholeBytes { get; init; }
+
+    /// <summary>The sender's release. Empty before 0.12.0. This is the only regular message between all members.</summary>
+    public string Version { get; init; } = "";
+
+    /// <summary>The sender's wall clock, since 1970. Zero before 0.12.0.</summary>
+    public long ClockMs { get; init; }
 }
 
 /// <summary>The kind of space that a member lacks. The numbers are part of the wire format.</summary>

@@ -4,7 +4,7 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Tools;
 
-/// <summary>The thresholds of <c>aq doctor</c>. Each case changes the second of two healthy members.</summary>
+/// <summary>The thresholds of <c>aq doctor</c> for older releases. Each case changes the second of two healthy members.</summary>
 public sealed class DoctorChecksTests
 {
     private static readonly DateTimeOffset s_now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -55,6 +55,16 @@ public sealed class DoctorChecksTests
     public void Clocks_differ_only_beyond_the_round_trip(int offsetMs, int errorMs, string result) =>
         Run(Healthy(2) with { ClockOffset = TimeSpan.FromMilliseconds(offsetMs), ClockError = TimeSpan.FromMilliseconds(errorMs) })
             .Single(check => check.Name == "clocks").Result.ShouldBe(result);
+
+    [Fact]
+    public void The_measurements_of_a_member_that_lists_its_problems_are_not_judged_again()
+    {
+        var current = Healthy(2);
+        current.Status!.SpareVoters = 0;
+        current.Status.Examination.FlushMedianMs = 51;
+
+        Run(current).ShouldAllBe(check => check.Result == "ok");
+    }
 
     [Fact]
     public void The_cause_of_an_alarm_replaces_the_general_advice()

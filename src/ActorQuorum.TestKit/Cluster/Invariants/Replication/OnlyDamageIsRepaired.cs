@@ -10,7 +10,7 @@ internal sealed class OnlyDamageIsRepaired(IReadOnlyList<SimulatedNode> nodes, C
     public void Check(SimulatedNode node)
     {
         var replica = node.Actors!.Replica;
-        if (replica.IsWithdrawn)
+        if (replica.IsDivergent)
             Require(nodes.Any(other => other.ChangedKeys.Count > 0), $"{node.Name} has withdrawn, but no state is damaged");
         if (!replica.View.NeedsOtherState) _repairing.Remove(node);
         else if (_repairing.Add(node)) coverage.Repairs++;

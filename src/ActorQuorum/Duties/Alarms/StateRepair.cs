@@ -18,7 +18,7 @@ internal sealed record StateRepaired : DutyMessage;
 /// Takes a member out of service while its state differs, and has it repaired (docs/internals/state-machine.md, "Members that differ").
 /// When two revisions differ, either can be the wrong one. So the members ask each other, and the majority decides.
 /// </summary>
-internal sealed class Withdrawal(DutyContext context) : IDuty
+internal sealed class StateRepair(DutyContext context) : IDuty
 {
     private static readonly TimeSpan s_askPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -56,7 +56,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
 
     public void Tick()
     {
-        if (!_node.IsWithdrawn && !_revisions.HasDisagreement()) return;
+        if (!_node.IsDivergent && !_revisions.HasDisagreement()) return;
         foreach (var (member, answer) in _answers)
             if (context.Now - answer.At > s_answerTime)
                 _answers.Remove(member);
@@ -67,7 +67,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         _nextAskAt = context.Now + s_askPeriod;
         foreach (var member in context.MemberIds.Where(member => member != _node.Self)) _node.Peers.Send(member, new SummaryRequest(0));
         var successor = context.MemberIds.FirstOrDefault(member => IsServing(member) && context.Membership.IsVoter(member));
-        if (_node.IsWithdrawn && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
+        if (_node.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
     }
 
     public void Handle(object message)
@@ -90,9 +90,9 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     /// <summary>Queries are refused when they are about to read the state.</summary>
     public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRefusal(_node, request) : null;
 
-    /// <summary>A member that has withdrawn still handles alarms. Logins and changes of members use that query.</summary>
+    /// <summary>A member that differs still handles alarms. Logins and changes of members use that query.</summary>
     public static Hold? FindRefusal(Replica node, Request request) =>
-        node.IsWithdrawn && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
+        node.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
             ? new(QuorumError.NoLeader, $"the state of {node.Name} differs from that of other members; ask another one", CanWait: false)
             : null;
 
@@ -120,13 +120,12 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     private void Show()
     {
         _node.View.IsStateWrong = _isAccused || _isRepairing;
-        if (_node.IsWithdrawn == _isShown) return;
+        if (_node.IsDivergent == _isShown) return;
         _isShown = !_isShown;
         _node.Store.Watches.SetSuspended(_isShown);
         if (!_isShown)
         {
             _node.View.Problems.Clear(ProblemKind.StateDiffers);
-            _node.StorageLogger.LogInformation("{Node} agrees with the other members, and serves clients again", _node.Name);
             return;
         }
 
@@ -135,6 +134,5 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
             "Start any member that is down. If a majority agrees, the repair is automatic. "
             + "Otherwise save a backup from each member, and restore the best one (docs/operate/recovery.md).");
         _node.View.Problems.Set(problem);
-        _node.StorageLogger.LogError("{Problem} {Remedy}", problem.Description, problem.Remedy);
     }
 }

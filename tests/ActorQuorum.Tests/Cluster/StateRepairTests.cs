@@ -7,13 +7,13 @@ using ActorQuorum.TestKit.Disk;
 namespace ActorQuorum.Tests.Cluster;
 
 /// <summary>Members whose revisions differ. The hourly check of the hashes plays no part here.</summary>
-public sealed class WithdrawalTests
+public sealed class StateRepairTests
 {
     private readonly SimulatedCluster _cluster = new(3, seed: 5);
     private readonly SimulatedNode _leader;
     private readonly SimulatedNode[] _followers;
 
-    public WithdrawalTests()
+    public StateRepairTests()
     {
         _leader = _cluster.RunUntilLeader();
         _followers = [.. _cluster.Nodes.Where(node => node != _leader)];

@@ -1,0 +1,31 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.TestKit.Pressure;
+
+namespace ActorQuorum.Cli.Simulations;
+
+/// <summary>Runs the seeds of a cluster with a sick minority, and prints the totals.</summary>
+internal sealed class SickMinorityBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
+{
+    private readonly SortedDictionary<Sickness, int> _counts = [];
+
+    /// <returns>The exit code.</returns>
+    public int Report()
+    {
+        Console.WriteLine($"{CompletedSeeds} of {Seeds.Count} seeds ({Seeds.First}..{Seeds.Last}) with a sick minority");
+        Console.WriteLine($"reached: {string.Join(", ", _counts.Select(count => $"{count.Value} x {count.Key}"))}");
+        if (Failed is not { } failed) return ExitCode.Ok;
+        Console.WriteLine($"seed {failed.Seed} violated a guarantee: {failed.Reason}");
+        Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs sick");
+        return ExitCode.Failed;
+    }
+
+    protected override void Run(ulong seed)
+    {
+        var run = new SickMinorityRun(new() { Seed = seed, Trace = trace });
+        run.Execute();
+        lock (Gate)
+        {
+            foreach (var sickness in run.Sicknesses) _counts[sickness] = _counts.GetValueOrDefault(sickness) + 1;
+        }
+    }
+}

@@ -1,0 +1,122 @@
+using System.Text;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Replicas;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Handling;
+
+/// <summary>
+/// Sends clients to the other members while this one has withdrawn, or was removed. It refuses their new calls, ends their long ones, and
+/// closes their connections. The port stays open, because operators and probes need it.
+/// </summary>
+internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDisposable
+{
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// etcd's Go client reconnects at once, and sends calls to all its endpoints in turn. It repeats a write at the next one only after
+    /// this text, which says that nothing was sent (isSafeRetryMutableRPC).
+    /// </summary>
+    private static readonly Status s_notSent = new(StatusCode.Unavailable, "there is no connection available");
+
+    private readonly IServedNode? _served = IServedNode.Of(node);
+    private readonly Lock _gate = new();
+    private readonly HashSet<LongCall> _longCalls = [];
+    private ITimer? _timer;
+
+    public bool IsClosed => Cause is not null;
+
+    private NodeProblem? Cause => _served?.View?.Withdrawal;
+
+    /// <exception cref="RpcException">The call must go to another member. It has had no effect.</exception>
+    public void Check(ClientCall call, bool isStream)
+    {
+        if (Cause is not { } cause) return;
+        var isGo = IsGoClient(call);
+        if (isGo ? call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) : !CallAccess.IsDataCall(call.Method))
+            return;
+
+        // Otherwise the Go client would make a handshake for every third call.
+        call.CloseConnection(after: isGo ? s_period : TimeSpan.Zero);
+        if (isGo) throw s_notSent.ToException();
+        var status = ErrorTable.ToStatus(cause.Kind == ProblemKind.Removed ? QuorumError.NotAMember : QuorumError.NoLeader);
+        if (isStream) status = ErrorTable.TryAgain(status);
+        throw new RpcException(status, new() { { EtcdErrors.ReasonTrailer, Encoding.UTF8.GetBytes(cause.Description) } }, status.Detail);
+    }
+
+    /// <summary>Cancels a stream, or a wait for a lock, within a second of a withdrawal. Dispose the result when the call ends.</summary>
+    public IDisposable? Supervise(ClientCall call)
+    {
+        if (_served is null || !CallAccess.IsDataCall(call.Method)) return null;
+        var supervised = new LongCall(this, call);
+        lock (_gate)
+        {
+            _longCalls.Add(supervised);
+            if (_timer is null) StartTimer();
+        }
+
+        return supervised;
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _timer?.Dispose();
+    }
+
+    private static bool IsGoClient(ClientCall call) =>
+        call.GetHeader("user-agent").ToString().Contains("grpc-go/", StringComparison.Ordinal);
+
+    private void StartTimer()
+    {
+        using (ExecutionContext.SuppressFlow()) _timer = time.CreateTimer(_ => OnTimer(), null, s_period, Timeout.InfiniteTimeSpan);
+    }
+
+    private void OnTimer()
+    {
+        LongCall[] ended;
+        lock (_gate)
+        {
+            ended = IsClosed ? [.. _longCalls] : [];
+            foreach (var call in ended) call.SendAway();
+            _timer!.Dispose();
+            _timer = null;
+            if (_longCalls.Count > 0) StartTimer();
+        }
+
+        // A cancellation can run the rest of the call.
+        foreach (var call in ended) call.Cancel();
+    }
+
+#pragma warning disable CA2213 // The source has no timer, and can be cancelled after the call has ended.
+    private sealed class LongCall : IDisposable
+    {
+        private readonly WithdrawalGate _owner;
+        private readonly ClientCall _call;
+        private readonly CancellationTokenSource _source = new();
+        private readonly CancellationTokenRegistration _link;
+
+        public LongCall(WithdrawalGate owner, ClientCall call)
+        {
+            _owner = owner;
+            _call = call;
+            _link = call.CancellationToken.UnsafeRegister(static self => ((LongCall)self!).Cancel(), this);
+            call.Begin(call.Method, call.Deadline, _source.Token);
+        }
+
+        public void SendAway() => _call.IsSentAway = true;
+
+        public void Cancel() => _source.Cancel();
+
+        public void Dispose()
+        {
+            lock (_owner._gate) _owner._longCalls.Remove(this);
+            _link.Dispose();
+            if (_call.IsSentAway) _call.CloseConnection(after: TimeSpan.Zero);
+        }
+    }
+#pragma warning restore CA2213
+}

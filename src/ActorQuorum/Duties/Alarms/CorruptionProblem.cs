@@ -1,0 +1,25 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>Reports the alarm CORRUPT if it makes the cluster refuse requests. A single member that differs reports that itself.</summary>
+internal sealed class CorruptionProblem(DutyContext context) : IDuty
+{
+    private static readonly NodeProblem s_activated = new(
+        ProblemKind.Corrupt, "A client has activated the alarm CORRUPT. Reads and writes are refused.",
+        "Find out why, and then run `etcdctl alarm disarm`.");
+
+    private static readonly NodeProblem s_raised = new(
+        ProblemKind.Corrupt, "The alarm CORRUPT is active: the members have different data, and no majority agrees. Requests are refused.",
+        "Save a backup from each member, and restore the best one (docs/operate/recovery.md).");
+
+    public void Tick()
+    {
+        var alarms = context.State.View.Alarms;
+        var board = context.Node.View.Problems;
+        if (alarms.Raised.Contains(new(AlarmType.Corrupt, 0))) board.Set(s_raised);
+        else if (!alarms.IsEmpty && alarms.Activated.Any(alarm => alarm.Type == AlarmType.Corrupt)) board.Set(s_activated);
+        else board.Clear(ProblemKind.Corrupt);
+    }
+}

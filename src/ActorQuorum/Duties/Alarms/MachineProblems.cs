@@ -1,0 +1,60 @@
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>Reports a machine that is too slow or too small for production, although the node still works.</summary>
+internal sealed class MachineProblems(DutyContext context) : IDuty
+{
+    private const double MaxFlushP99Ms = 250;
+    private const double MaxFlushMedianMs = 50;
+
+    /// <summary>With fewer flushes, a single slow one would decide the 99th percentile.</summary>
+    private const int MinFlushesForP99 = 100;
+
+    private const int MinFlushesForMedian = 5;
+    private const long MinFreeBytes = 512L << 20;
+    private const long MinOpenFiles = 1024;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly Replica _node = context.Node;
+    private TimeSpan _nextCheck;
+
+    public static NodeProblem? CheckFlushes(string member, long count, double medianMs, double p99Ms) =>
+        (count >= MinFlushesForP99 && p99Ms > MaxFlushP99Ms) || (count >= MinFlushesForMedian && medianMs > MaxFlushMedianMs)
+            ? new(
+                ProblemKind.SlowFlushes, FormattableString.Invariant($"A flush takes {medianMs:0.#} ms (p99 {p99Ms:0.#} ms) on {member}."),
+                "Give the data directory a faster disk, or one of its own.")
+            : null;
+
+    public static NodeProblem? CheckRoom(string member, long? freeBytes) => freeBytes < MinFreeBytes
+        ? new(ProblemKind.SmallDisk, $"The disk of {member} has only {freeBytes >> 20} MiB left.", "Free some space, or enlarge it.")
+        : null;
+
+    public static NodeProblem? CheckDescriptors(string member, long? limit) => limit < MinOpenFiles
+        ? new(
+            ProblemKind.FewDescriptors, $"{member} can open only {limit} files and connections.",
+            "Raise its limit (ulimit -n, or LimitNOFILE for systemd), and restart it.")
+        : null;
+
+    public void Tick()
+    {
+        if (context.Now < _nextCheck) return;
+        _nextCheck = context.Now + s_period;
+        var flushes = _node.View.RecentFlushes.GetCounts(_node.Tally.FsyncSeconds);
+        var medianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0);
+        var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
+        Show(ProblemKind.SlowFlushes, CheckFlushes(_node.Name, flushes.Sum(), medianMs, p99Ms));
+
+        // A simulated machine is a thousand times smaller than a real one.
+        if (_node.Descriptors != DescriptorAccount.Process) return;
+        var isNearlyFull = _node.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
+        Show(ProblemKind.SmallDisk, isNearlyFull ? null : CheckRoom(_node.Name, _node.Disk?.FreeBytes));
+        Show(ProblemKind.FewDescriptors, CheckDescriptors(_node.Name, _node.Descriptors.Limit));
+    }
+
+    private void Show(ProblemKind kind, NodeProblem? problem) =>
+        _node.View.Problems.Show(kind, problem?.Description, problem?.Remedy ?? "");
+}

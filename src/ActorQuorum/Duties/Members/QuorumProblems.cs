@@ -1,0 +1,129 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>Counts the voters that may still fail, and reports a missing member, leader or vote.</summary>
+internal sealed class QuorumProblems(DutyContext context) : IDuty
+{
+    /// <summary>Members start one after another, and an election ends sooner than this, even on a busy machine.</summary>
+    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(5);
+
+    /// <summary>How long an outage lasts before recovery is mentioned. Recovery can lose data, and a reboot takes less time.</summary>
+    private static readonly TimeSpan s_recoveryDelay = TimeSpan.FromMinutes(15);
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly Replica _node = context.Node;
+    private readonly ProblemBoard _board = context.Node.View.Problems;
+    private readonly TimeSpan _startedAt = context.Now;
+    private TimeSpan _leaderSeenAt = context.Now;
+    private TimeSpan _nextCheck;
+    private TimeSpan _nextQuestion;
+
+    private bool HasStarted => context.Now - _startedAt >= s_patience;
+
+    public void Tick()
+    {
+        if (!context.Core.Leader.IsNone) _leaderSeenAt = context.Now;
+
+        // A problem must end as soon as its cause does, because scripts wait for the one and then check the other.
+        if (context.Now < _nextCheck && HasStarted && _board.Published.Count == 0) return;
+        _nextCheck = context.Now + s_period;
+        var isLeaderless = context.Now - _leaderSeenAt >= s_patience;
+        var isMember = !CheckRemoval(isLeaderless);
+        CheckVote();
+        CheckLeader(isMember && isLeaderless);
+        CheckMembers(isMember && HasStarted);
+        CheckSpareVoters(isMember && HasStarted && !isLeaderless);
+    }
+
+    public void Handle(object message)
+    {
+        if (message is ConfigurationInUse) CheckRemoval(isLeaderless: false);
+        if (message is ConfigurationInUse or PeerLost) _nextCheck = context.Now;
+    }
+
+    private bool IsSilent(MemberId member) => _node.Peers.GetConnectionStatus(member).IsConnected && !_node.Reaches(member);
+
+    private string Describe(MemberInfo member) =>
+        $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_node.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
+
+    /// <summary>Nobody tells a member that was removed while it was down. The others accept its connections, and never answer.</summary>
+    private bool CheckRemoval(bool isLeaderless)
+    {
+        var isIgnored = isLeaderless && _node.View.Core.CanVote && _node.GetVoters().Count(IsSilent) >= _node.GetQuorumSize();
+        var description = _node.View.IsDetached ? $"{_node.Name} was removed from the cluster."
+            : isIgnored ? $"A majority ignores {_node.Name}: it was removed while it was away, or the others cannot connect to it."
+            : null;
+        const string Remedy = "Stop it, or add it again (docs/operate/members.md).";
+        const string Doubt = "Their logs say which. Stop it if it was removed, and repair the network or the certificates otherwise.";
+        _board.Show(ProblemKind.Removed, description, _node.View.IsDetached ? Remedy : Doubt);
+        return description is not null;
+    }
+
+    private void CheckVote() => _board.Show(
+        ProblemKind.CannotVote,
+        HasStarted && !_node.View.Core.CanVote ? $"{_node.Name} has a new data directory, and cannot vote yet." : null,
+        "Start the other members. The first start of a cluster needs all of them. Later, a majority must accept the directory.");
+
+    private void CheckLeader(bool isLeaderless)
+    {
+        if (!isLeaderless)
+        {
+            _board.Clear(ProblemKind.NoQuorum);
+            _board.Clear(ProblemKind.NoLeader);
+            return;
+        }
+
+        var time = context.Now - _leaderSeenAt;
+        var start = $"{_node.Name} has had no leader for {time.TotalSeconds:0} s";
+        var voters = _node.View.Members.Where(member => !member.IsLearner).ToList();
+        var missing = voters.FindAll(voter => !CanVote(voter.Id));
+        var needed = _node.GetQuorumSize();
+        var hasQuorum = voters.Count - missing.Count >= needed;
+        _board.Show(
+            ProblemKind.NoLeader, hasQuorum ? $"{start}, although a majority of the members is connected." : null,
+            "Start all voters, and follow their other problems. If the network or the disks are slow, raise election.timeout.");
+
+        var names = string.Join(", ", missing.Select(Describe));
+        var lack = missing.Exists(voter => _node.Reaches(voter.Id)) ? "cannot vote" : "cannot be reached";
+        var recovery = time < s_recoveryDelay ? ""
+            : " Only if they are lost for good, see docs/operate/recovery.md#the-majority-is-lost. That can lose acknowledged writes.";
+        _board.Show(
+            ProblemKind.NoQuorum, hasQuorum ? null : $"{start}: {needed} of {voters.Count} members are needed, but {names} {lack}.",
+            $"Start the missing members, or repair the network. The cluster then continues by itself.{recovery}");
+    }
+
+    private bool CanVote(MemberId member) => _node.Reaches(member)
+        && !_board.KindsOf(member).Any(kind => kind is ProblemKind.CannotVote or ProblemKind.DiskHung or ProblemKind.OutdatedDirectory);
+
+    private void CheckMembers(bool isReported)
+    {
+        var missing = _node.View.Members.Where(member => !_node.Reaches(member.Id)).ToList();
+        _board.Show(
+            ProblemKind.MemberUnreachable,
+            isReported && missing.Count > 0 ? $"{_node.Name} has no connection to {string.Join(", ", missing.Select(Describe))}." : null,
+            "Start that member, or remove it if it is gone for good. If it is running, check the network and the certificates.");
+
+        // Two followers may have had nothing to say to each other since they connected.
+        if (missing.Count == 0 || context.Now < _nextQuestion || context.Core.Leader.IsNone) return;
+        _nextQuestion = context.Now + s_period;
+        foreach (var member in missing.Where(member => IsSilent(member.Id))) _node.Peers.Send(member.Id, new SummaryRequest(0));
+    }
+
+    /// <summary>Nobody expects one voter, or two members, to survive a failure.</summary>
+    private void CheckSpareVoters(bool isReported)
+    {
+        var voters = _node.GetVoters().Count();
+        var fit = _node.GetVoters().Count(_node.IsFit);
+        _node.View.SpareVoters = Math.Max(0, fit - _node.GetQuorumSize());
+        var isShort = isReported && _node.View.SpareVoters == 0 && voters > 1 && _node.View.Members.Count > 2;
+        _board.Show(
+            ProblemKind.NoSpareVoter, isShort ? $"No more voters may fail: {fit} of {voters} are fit, and a majority is needed." : null,
+            fit < voters ? "Bring the other voters back before you stop or restart one."
+            : "Start the learner. If it does not become a voter by itself, run `aq member promote`.");
+    }
+}

@@ -1,0 +1,55 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>
+/// Makes an unfit member as harmless as a dead one (docs/internals/protocols.md, "An unfit member"). It hands over, and takes the member
+/// out of service while the others are a fit majority.
+/// </summary>
+internal sealed class Withdrawal(DutyContext context) : IDuty
+{
+    /// <summary>If all members have the same trouble, they have measured and reported it by then.</summary>
+    private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
+
+    private readonly Replica _node = context.Node;
+    private TimeSpan? _unfitSince;
+    private TimeSpan _nextHandOver;
+    private int _attempts;
+
+    public void Tick()
+    {
+        var problems = _node.View.Problems;
+        var cause = problems.Unfitness;
+        _unfitSince = cause is null ? null : _unfitSince ?? context.Now;
+        var isDue = context.Now - _unfitSince >= s_delay;
+        if (isDue && context.IsLeading) HandOver();
+
+        var withdraws = isDue && _node.HasFitQuorumWithout(_node.Self);
+        problems.Show(
+            ProblemKind.Withdrawn,
+            withdraws ? $"{_node.Name} sends its clients to the other members, because it has the problem {cause!.Kind.ToName()}." : null,
+            "Solve that problem. The member then returns by itself.");
+    }
+
+    /// <summary>A program that embeds this node cannot move. So its writes are refused only if they could not be answered.</summary>
+    public Hold? Admit(Request request)
+    {
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || !_node.IsFullAndSpare(_node.Self)) return null;
+        return _node.View.Problems.Find(ProblemKind.CannotCatchUp) is { } problem
+            ? new(QuorumError.NoLeader, $"{problem.Description} Ask another member", CanWait: false)
+            : null;
+    }
+
+    /// <summary>A leader accepts no write during an attempt, so there is a pause after each.</summary>
+    private void HandOver()
+    {
+        if (context.Now < _nextHandOver) return;
+        var successors = _node.GetVoters().Where(_node.IsFit).ToList();
+        if (successors.Count == 0) return;
+        _nextHandOver = context.Now + (3 * _node.Options.Election.Timeout);
+        context.Tell(new HandOver(successors[_attempts++ % successors.Count]));
+    }
+}

@@ -1,0 +1,32 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>Tells from a node's connections and the reported problems which members can do their job. Any thread can use it.</summary>
+internal static class MemberFitness
+{
+    /// <summary>A connection alone proves nothing, because the other side may refuse each message.</summary>
+    public static bool Reaches(this Replica node, MemberId member) =>
+        member == node.Self || (node.Peers.GetConnectionStatus(member).IsConnected && node.GetSupportedLevel(member) is not null);
+
+    public static bool IsFit(this Replica node, MemberId member) =>
+        node.Reaches(member) && node.GetSupportedLevel(member) >= node.View.State.View.Level
+        && !node.View.Problems.KindsOf(member).Any(kind => kind.MakesUnfit() || kind.GetSeverity() == Severity.NotReady);
+
+    public static IEnumerable<MemberId> GetVoters(this Replica node) =>
+        node.View.Members.Where(member => !member.IsLearner).Select(member => member.Id);
+
+    public static int GetQuorumSize(this Replica node) => (node.GetVoters().Count() / 2) + 1;
+
+    public static bool HasFitQuorumWithout(this Replica node, MemberId member) =>
+        node.GetVoters().Count(voter => voter != member && node.IsFit(voter)) >= node.GetQuorumSize();
+
+    /// <summary>Whether a member's disk is full, and the cluster goes on without it. It then counts as down.</summary>
+    public static bool IsFullAndSpare(this Replica node, MemberId member)
+    {
+        var isFull = member == node.Self
+            ? node.View.DiskSpace != DiskSpace.Enough
+            : node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskFull);
+        return isFull && (!node.GetVoters().Contains(member) || node.HasFitQuorumWithout(member));
+    }
+}

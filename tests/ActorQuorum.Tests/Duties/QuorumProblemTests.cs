@@ -1,0 +1,114 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Replicas;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Tests.Duties;
+
+/// <summary>What a member reports about its cluster, and when it withdraws.</summary>
+public sealed class QuorumProblemTests
+{
+    private readonly SimulatedCluster _cluster = new(3, seed: 1);
+    private readonly SimulatedNode _leader;
+    private readonly SimulatedNode[] _followers;
+
+    public QuorumProblemTests()
+    {
+        _leader = _cluster.RunUntilLeader();
+        _followers = [.. _cluster.Nodes.Where(node => node != _leader)];
+        Pass(6);
+    }
+
+    [Fact]
+    public void A_missing_member_is_named_until_it_returns()
+    {
+        _leader.Actors!.View.SpareVoters.ShouldBe(1);
+        _cluster.Crash(_followers[0]);
+        Pass(1);
+
+        Kinds(_leader).ShouldBe([ProblemKind.MemberUnreachable, ProblemKind.NoSpareVoter]);
+        Find(_leader, ProblemKind.MemberUnreachable).Description.ShouldContain(_followers[0].Identity.Self.PeerAddress);
+        _leader.Actors.View.SpareVoters.ShouldBe(0);
+
+        _cluster.Restart(_followers[0]);
+        Pass(7);
+        _cluster.Nodes.SelectMany(Kinds).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_lost_quorum_is_reported_after_five_seconds_and_recovery_only_after_a_long_outage()
+    {
+        foreach (var follower in _followers) _cluster.Crash(follower);
+        Pass(4);
+        Kinds(_leader).ShouldNotContain(ProblemKind.NoQuorum);
+
+        Pass(3);
+        Find(_leader, ProblemKind.NoQuorum).Description.ShouldMatch("2 of 3 members are needed, but n. .*, n. .* cannot be reached");
+        Pass(14 * 60);
+        Find(_leader, ProblemKind.NoQuorum).Remedy.ShouldNotContain("recovery");
+        Pass(60);
+        Find(_leader, ProblemKind.NoQuorum).Remedy.ShouldContain("can lose acknowledged writes");
+    }
+
+    [Fact]
+    public void A_member_that_was_removed_while_it_was_down_withdraws()
+    {
+        _cluster.Crash(_followers[0]);
+        _cluster.RunUntilEnded(_cluster.Detach(_leader, _followers[0]));
+        Pass(10);
+
+        _cluster.Restart(_followers[0]);
+        Pass(7);
+
+        Kinds(_followers[0]).ShouldBe([ProblemKind.Removed]);
+        Kinds(_leader).ShouldBeEmpty();
+    }
+
+    [Fact]
+    public void A_member_returns_to_service_when_the_others_are_no_fit_majority()
+    {
+        Fill(_followers[0]);
+        Kinds(_followers[0]).ShouldContain(ProblemKind.Withdrawn);
+        _leader.Actors!.View.SpareVoters.ShouldBe(0);
+        Run(_cluster.Put(_leader, "key", "1")).Error.ShouldBeNull();
+
+        Fill(_followers[1]);
+
+        _cluster.Nodes.ShouldAllBe(node => node.Actors!.View.Status.GetProblem() == null);
+        Run(_cluster.Put(_leader, "key", "2")).Error.ShouldBe(QuorumError.NoSpace);
+        Run(_cluster.Delete(_followers[0], "key")).Error.ShouldBeNull();
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public void A_late_member_becomes_a_voter_under_another_leader_although_its_companion_never_starts()
+    {
+        SimulatedNode[] added = [_cluster.Add(), _cluster.Add()];
+        _cluster.RunUntilEnded(_cluster.Change(_leader, new AttachMembers(SimulatedCluster.ToNewcomers(added), AttachMembers.Forever)));
+        _cluster.HandOver(_leader);
+        Pass(11 * 60);
+
+        _cluster.Join(added[0]);
+        Pass(5);
+
+        _cluster.Voters.ShouldBe(["n1", "n2", "n3", "n4"]);
+    }
+
+    private static IEnumerable<ProblemKind> Kinds(SimulatedNode node) => node.Actors!.View.Problems.All.Select(problem => problem.Kind);
+
+    private static NodeProblem Find(SimulatedNode node, ProblemKind kind) => node.Actors!.View.Problems.Find(kind).ShouldNotBeNull();
+
+    private void Fill(SimulatedNode node)
+    {
+        _cluster.FillDisk(node, node.Options.Log.ReserveBytes / 2);
+        Run(_cluster.Delete(_leader, "measured"));
+        Pass(4);
+    }
+
+    private SimulatedRequest Run(SimulatedRequest request)
+    {
+        _cluster.RunUntilEnded(request);
+        return request;
+    }
+
+    private void Pass(int seconds) => _cluster.RunFor(TimeSpan.FromSeconds(seconds));
+}
