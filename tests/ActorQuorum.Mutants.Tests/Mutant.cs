@@ -41,6 +41,9 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>Whether to run the load that each seed draws, on small disks. The other options then have no effect.</summary>
     public bool UnderPressure { get; init; }
 
+    /// <summary>Whether to run a cluster with a sick minority. The other options then have no effect.</summary>
+    public bool HasSickMembers { get; init; }
+
     /// <summary>Whether to run a journal that grows to several clusters. Only the faults and their time apply then.</summary>
     public bool HasSeveralClusters { get; init; }
 

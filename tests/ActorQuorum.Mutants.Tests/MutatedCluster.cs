@@ -26,6 +26,7 @@ internal sealed class MutatedCluster
         {
             { FillsStore: true } => "ActorQuorum.TestKit.FullStoreRun",
             { UnderPressure: true } => "ActorQuorum.TestKit.Pressure.PressureRun",
+            { HasSickMembers: true } => "ActorQuorum.TestKit.Pressure.SickMinorityRun",
             { HasOperator: true } => "ActorQuorum.TestKit.JournalOperators.JournalOperatorRun",
             { HasSeveralClusters: true } => "ActorQuorum.TestKit.JournalClusters.JournalClustersRun",
             _ => simulation + "Run",

@@ -29,7 +29,7 @@ internal sealed class SickMember(SimulatedCluster cluster, SimulatedNode node, S
         switch (Sickness)
         {
             case Sickness.CrowdedDisk:
-                cluster.FillDisk(node, (3 * Reserve) + _leftBytes);
+                cluster.FillDisk(node, (2 * Reserve) + (2 * _leftBytes));
                 break;
             case Sickness.SlowDisk:
                 var latency = random.Between(TimeSpan.FromSeconds(0.6), TimeSpan.FromSeconds(1.2));

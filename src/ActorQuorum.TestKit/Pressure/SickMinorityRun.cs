@@ -21,7 +21,7 @@ internal sealed class SickMinorityRun
     private const double SettleSeconds = 90;
 
     private static readonly TimeSpan s_maxRound = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(700);
 
     private readonly ProgramSet _programs;
     private readonly List<SickMember> _sick = [];
@@ -34,6 +34,7 @@ internal sealed class SickMinorityRun
         var voters = options.Seed % 4 == 0 ? 5 : 3;
         Cluster = new(voters, options.Seed, node => PressureSettings.Configure(node, shape) with { Election = node.Election });
         Cluster.WriteTraceTo(options.Trace);
+        Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
         _programs = new(Cluster, new() { Seed = options.Seed, Faults = [] });
     }
 
@@ -57,7 +58,7 @@ internal sealed class SickMinorityRun
         Cluster.RunFor(_programs.Random.Between(s_maxRound, 3 * s_maxRound));
 
         // A disk counts as smaller only after a minute.
-        var duration = TimeSpan.FromSeconds(_programs.Random.Below(4) == 0 ? 80 : 20);
+        var duration = TimeSpan.FromSeconds(_programs.Random.Below(6) == 0 ? 75 : 16);
         foreach (var member in _sick) member.Begin(duration);
         Cluster.RunFor(duration - s_pause);
         foreach (var member in _sick) RequireWithdrawn(member);

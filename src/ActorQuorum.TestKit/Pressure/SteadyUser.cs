@@ -23,6 +23,8 @@ internal sealed class SteadyUser(string name, QuorumStore store, TimeProvider ti
         try
         {
             await store.PutAsync(key, value, cancellationToken: token);
+            step = "put into a journal";
+            await store.PutAsync($"akka-persistence/{key}", "event", cancellationToken: token);
             step = "get";
             if (await store.GetAsync(key, cancellationToken: token) is not { } found) return "a get misses the put before it";
             step = "watch";

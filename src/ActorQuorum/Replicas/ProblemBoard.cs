@@ -77,8 +77,7 @@ internal sealed class ProblemBoard(MemberInfo self, ILogger? logger)
     private static LogLevel GetLevel(ProblemKind kind) => kind switch
     {
         ProblemKind.Starting or ProblemKind.CannotVote => LogLevel.Information,
-        ProblemKind.LostValues or ProblemKind.DamagedIndex or ProblemKind.UpkeepBlocked or ProblemKind.StateDiffers or ProblemKind.Corrupt
-            => LogLevel.Error,
+        ProblemKind.UpkeepBlocked or ProblemKind.StateDiffers or ProblemKind.Corrupt => LogLevel.Error,
         _ => LogLevel.Warning,
     };
 

@@ -13,11 +13,11 @@ internal sealed class DiskFiller(PressurePlan plan, IReadOnlyList<SmallDisk> dis
     private readonly byte[] _block = new byte[256 << 10];
     private long _lastStarvedAt;
 
-    /// <summary>Whether less than a quarter of the reserve was free at this timestamp, shortly before it, or since.</summary>
+    /// <summary>Whether all disks were filled, one to a quarter of the reserve, at this timestamp, shortly before it, or since.</summary>
     public bool HasStarvedNodesSince(long timestamp)
     {
         var starvedAt = Volatile.Read(ref _lastStarvedAt);
-        return starvedAt != 0 && Stopwatch.GetElapsedTime(starvedAt, timestamp) < s_noticeTime;
+        return plan.FilledDisks.Count > 1 && starvedAt != 0 && Stopwatch.GetElapsedTime(starvedAt, timestamp) < s_noticeTime;
     }
 
     public async Task RunAsync(CancellationToken stop)

@@ -19,7 +19,7 @@ internal sealed class PressureCluster(PressurePlan plan, string directory) : IDi
 
     public void Start(string program, Violations violations)
     {
-        var settings = WriteSettings();
+        var settings = WriteSettings(directory, plan.GetSettings());
         if (plan.Shape.Has(Hardship.SlowLink)) _links.AddRange(Members.Select(member => new SlowLink(GetPeerPort(member))));
         foreach (var member in Members)
         {
@@ -61,13 +61,13 @@ internal sealed class PressureCluster(PressurePlan plan, string directory) : IDi
         return string.Join(',', targets.Select(other => $"n{other}={_links[other - 1].Address}"));
     }
 
-    private string WriteSettings()
+    public static string WriteSettings(string directory, string settings)
     {
         var members = Members.Select(member =>
             $$"""cluster.members.n{{member}} { peer = "127.0.0.1:{{GetPeerPort(member)}}", client = "{{GetClientAddress(member)}}" }""");
         var path = Path.Combine(directory, "cluster.conf");
         Directory.CreateDirectory(directory);
-        File.WriteAllLines(path, ["actorquorum {", "cluster.id = pressure", .. members, plan.GetSettings(), "}"]);
+        File.WriteAllLines(path, ["actorquorum {", "cluster.id = pressure", .. members, settings, "}"]);
         return path;
     }
 }

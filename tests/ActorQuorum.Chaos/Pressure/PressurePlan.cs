@@ -8,7 +8,7 @@ internal sealed class PressurePlan
 {
     public const int Members = 3;
 
-    /// <summary>The member that crashes or is behind the slow link. The other two are the healthy majority.</summary>
+    /// <summary>The member that crashes, is behind the slow link, or has the only full disk. The other two are healthy.</summary>
     public const int WeakMember = 3;
 
     public const long HeapBytes = 256 * MiB;
@@ -23,7 +23,7 @@ internal sealed class PressurePlan
         var random = new SplitMix64(seed);
         LinkBytesPerSecond = 37_500 << (int)random.Below(4);
         LeftFreeBytes = (ReserveBytes / 8) << (2 * (int)random.Below(3));
-        FilledDisks = random.Below(2) == 0 ? [1, 2, 3] : [1 + (int)random.Below(Members)];
+        FilledDisks = random.Below(2) == 0 ? [1, 2, 3] : [WeakMember];
     }
 
     public static TimeSpan LoadTime { get; } = TimeSpan.FromSeconds(25);
@@ -67,7 +67,7 @@ internal sealed class PressurePlan
     public int GetMember(int writer)
     {
         if (Shape.Writers[writer] == LoadKind.NestedTransactions) return 1;
-        return 1 + (writer % (HasWeakMember ? Members - 1 : Members));
+        return 1 + (writer % (HasWeakMember || Shape.Has(Hardship.SharedDisk) ? Members - 1 : Members));
     }
 
     public string GetSettings() => $$"""

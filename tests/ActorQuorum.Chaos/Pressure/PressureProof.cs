@@ -10,7 +10,7 @@ internal sealed class PressureProof(string directory, string program)
 
     private readonly Latencies _gets = new();
     private readonly Latencies _deletes = new();
-    private readonly List<ulong> _failed = [];
+    private readonly SortedSet<ulong> _failed = [];
 
     /// <summary>Starts seeds until either limit is reached. Returns 0 if all pass, 1 after a violation, and 2 if the setup fails.</summary>
     public async Task<int> RunAsync(ulong firstSeed, int maxSeeds, TimeSpan maxTime)
@@ -20,7 +20,11 @@ internal sealed class PressureProof(string directory, string program)
         try
         {
             SmallDisk.Run("ip", "link", "set", "lo", "up");
-            for (; count < maxSeeds && clock.Elapsed < maxTime; count++) await RunSeedAsync(firstSeed + (ulong)count);
+            for (; count < maxSeeds && clock.Elapsed < maxTime; count++)
+            {
+                await RunSeedAsync(firstSeed + (ulong)count);
+                await RunSickSeedAsync(firstSeed + (ulong)count);
+            }
         }
         catch (SetupException e)
         {
@@ -36,6 +40,16 @@ internal sealed class PressureProof(string directory, string program)
     }
 
     private static string Shorten(string line) => line.Length <= LineChars ? line : line[..LineChars] + "...";
+
+    private async Task RunSickSeedAsync(ulong seed)
+    {
+        var home = Path.Combine(directory, $"sick-{seed}");
+        using var run = new SickSeedRun(seed, home);
+        await run.RunAsync(program);
+        Console.WriteLine($"  {(run.Violations.Count == 0 ? "passed" : "FAILED")}: {run.Summary}");
+        if (run.Violations.Count > 0) _failed.Add(seed);
+        foreach (var violation in run.Violations) Console.WriteLine($"  broken rule: {Shorten(violation)}. The logs are in {home}");
+    }
 
     private async Task RunSeedAsync(ulong seed)
     {

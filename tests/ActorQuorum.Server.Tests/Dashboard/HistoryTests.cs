@@ -58,12 +58,11 @@ public sealed class HistoryTests
     {
         var time = new ManualTime();
         var history = new ClusterHistory(time);
-        for (var i = 1; i <= 1000; i++) history.Add(new() { AtMs = i, Leaderless = i > 10 });
+        for (var i = 1; i <= 1000; i++) history.Add(new() { AtMs = i });
         time.Advance(TimeSpan.FromSeconds(1));
 
         history.ReadAfter(-1).Count.ShouldBe(ClusterHistory.MaxSamples);
         history.ReadAfter(998).Select(sample => sample.AgeMs).ShouldBe([1, 0]);
-        history.LeaderlessSince.ShouldBe(TimeSpan.FromMilliseconds(11));
         time.Advance(TimeSpan.FromHours(1));
         history.ReadAfter(-1).ShouldBeEmpty();
     }

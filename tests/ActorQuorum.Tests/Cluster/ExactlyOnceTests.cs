@@ -106,7 +106,7 @@ public sealed class ExactlyOnceTests
     public void A_full_disk_does_not_refuse_the_retry_of_a_write_that_succeeded()
     {
         var put = ApplyWithoutAnswer(timeoutSeconds: 9);
-        _cluster.FillDisk(_leader, freeBytes: 1 << 19);
+        foreach (var node in _cluster.Nodes) _cluster.FillDisk(node, freeBytes: 1 << 19);
         _cluster.RunUntil(() => !_leader.View.Alarms.IsEmpty, "the alarm");
 
         _cluster.Heal();

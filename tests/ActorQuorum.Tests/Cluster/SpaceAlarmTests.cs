@@ -39,11 +39,12 @@ public sealed class SpaceAlarmTests
     {
         var leader = _cluster.RunUntilLeader();
         var follower = _cluster.Nodes.First(node => node != leader);
-        _cluster.FillDisk(follower, ReserveBytes / 2);
-        Put("the write that finds the disk nearly full");
-        _cluster.RunFor(2 * s_second);
+        foreach (var node in new[] { leader, follower }) _cluster.FillDisk(node, ReserveBytes / 2);
+        Put("the write that finds the disks nearly full");
+        _cluster.RunFor(4 * s_second);
         Put("refused").ShouldBe(QuorumError.NoSpace);
         _cluster.Crash(follower);
+        _cluster.FillDisk(leader, long.MaxValue);
         _cluster.RunFor(10 * s_second);
         Put("accepted").ShouldBeNull();
     }
@@ -52,9 +53,8 @@ public sealed class SpaceAlarmTests
     public void A_new_leader_keeps_an_alarm_while_its_cause_remains()
     {
         var leader = _cluster.RunUntilLeader();
-        var follower = _cluster.Nodes.First(node => node != leader);
-        _cluster.FillDisk(follower, ReserveBytes / 2);
-        Put("the write that finds the disk nearly full");
+        foreach (var node in _cluster.Nodes) _cluster.FillDisk(node, ReserveBytes / 2);
+        Put("the write that finds the disks nearly full");
         _cluster.RunFor(2 * s_second);
         _cluster.Crash(leader);
         _cluster.RunUntilLeader();

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -10,6 +11,13 @@ public sealed class ProblemReportTests
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
 
     private readonly NodeRig _node = new();
+
+    public ProblemReportTests()
+    {
+        _node.Turn(NodeRig.Other);
+        _node.Peers.Level = FeatureLevel.Current;
+        View.Core = View.Core with { CanVote = true };
+    }
 
     private ReplicaView View => _node.Node.View;
 

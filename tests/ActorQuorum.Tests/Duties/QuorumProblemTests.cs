@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
 

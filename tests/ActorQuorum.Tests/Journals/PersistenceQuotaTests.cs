@@ -43,7 +43,7 @@ public sealed class PersistenceQuotaTests
         });
         var leader = _cluster.RunUntilLeader();
         var smallest = isLeaderSmallest ? leader : _cluster.Nodes.First(node => node != leader);
-        _cluster.FillDisk(smallest, 400_000);
+        smallest.Disk.CapacityBytes = smallest.Disk.UsedBytes + 400_000;
 
         // A smaller capacity counts only after a minute.
         RunWithWrites(seconds: 70);

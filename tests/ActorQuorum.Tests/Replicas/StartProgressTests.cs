@@ -28,7 +28,7 @@ public sealed class StartProgressTests : IDisposable
         Update(seconds: 1, applied: 500);
         Update(seconds: 2, applied: 1200)
             .ShouldBe("n1 is starting: it is catching up with the leader, and has applied entry 1200 of 1500.");
-        (_progress.IsWorthWaiting, _progress.HasStarted, _log.Lines.Count).ShouldBe((false, false, 2));
+        (_progress.IsWorthWaiting, _progress.HasStarted, _log.Lines.Count).ShouldBe((false, false, 3));
 
         Update(seconds: 1, applied: 1500).ShouldBeNull();
         _progress.HasStarted.ShouldBeTrue();

@@ -27,7 +27,10 @@ internal static class DoctorCommand
             var timeout = client.Timeout(parsed);
             var members = await new MemberExaminer(etcd, timeout).ExamineAllAsync();
             List<Check> checks = [.. Judge(etcd, members)];
-            if (members.Any(member => member.Status is { Leader: > 0 }))
+
+            // Reading the journals through a member that is not ready would only wait for the timeout.
+            var given = members.Where(member => etcd.Endpoints.Any(endpoint => endpoint.Address == member.Address));
+            if (given.Any(member => member is { Status.Leader: > 0, Readiness: { Failure: null } or { IsUnsupported: true } }))
                 checks.AddRange(await new JournalChecks(etcd, clusters.GetValue(parsed), timeout, Judge).RunAsync());
             DoctorOutput.Print(checks, client.Format(parsed));
             return checks.Any(check => check.Findings.Count > 0) ? ExitCode.Failed : ExitCode.Ok;

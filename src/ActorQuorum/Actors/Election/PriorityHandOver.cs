@@ -183,7 +183,7 @@ internal sealed class LeaderFitness(Replica node)
     public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
     {
         _committed.Follow(commitIndex, now);
-        return now >= _declinesUntil && appliedIndex >= _committed.Value && !node.IsDivergent
+        return now >= _declinesUntil && appliedIndex >= _committed.Value && !node.IsDivergent && node.Disk is not { IsNearReserve: true }
             && node.View is { IsStopping: false, DiskSpace: DiskSpace.Enough, Problems.Unfitness: null } && !HasAlarm(node.View, node.Self);
     }
 }

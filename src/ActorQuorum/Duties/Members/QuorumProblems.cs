@@ -21,7 +21,7 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
     private readonly TimeSpan _startedAt = context.Now;
     private TimeSpan _leaderSeenAt = context.Now;
     private TimeSpan _nextCheck;
-    private TimeSpan _nextQuestion;
+    private TimeSpan _nextQuestion = context.Now + s_period;
 
     private bool HasStarted => context.Now - _startedAt >= s_patience;
 

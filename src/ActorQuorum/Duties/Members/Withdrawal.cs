@@ -16,6 +16,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
 
     private readonly Replica _node = context.Node;
     private TimeSpan? _unfitSince;
+    private TimeSpan? _crampedSince;
     private TimeSpan _nextHandOver;
     private int _attempts;
 
@@ -25,7 +26,11 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         var cause = problems.Unfitness;
         _unfitSince = cause is null ? null : _unfitSince ?? context.Now;
         var isDue = context.Now - _unfitSince >= s_delay;
-        if (isDue && context.IsLeading) HandOver();
+        if (isDue) HandOver(_node.IsFit);
+
+        // Such a leader refuses events, and compacts the history early. As a follower, it harms nobody.
+        _crampedSince = _node.Disk is { IsNearReserve: true } ? _crampedSince ?? context.Now : null;
+        if (context.Now - _crampedSince >= s_delay) HandOver(HasRoom);
 
         var withdraws = isDue && _node.HasFitQuorumWithout(_node.Self);
         problems.Show(
@@ -38,16 +43,21 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     public Hold? Admit(Request request)
     {
         if (request is not { Kind: RequestKind.Command, IsForwarded: false } || !_node.IsFullAndSpare(_node.Self)) return null;
-        return _node.View.Problems.Find(ProblemKind.CannotCatchUp) is { } problem
-            ? new(QuorumError.NoLeader, $"{problem.Description} Ask another member", CanWait: false)
-            : null;
+        if (_node.View.Problems.Find(ProblemKind.CannotCatchUp) is not { } problem) return null;
+
+        // Until the withdrawal, the caller can be a client, which "no leader" sends to another member.
+        var error = _node.View.Withdrawal is null ? QuorumError.NoLeader : QuorumError.NoSpace;
+        return new(error, $"{problem.Description} Ask another member", CanWait: false);
     }
 
+    private bool HasRoom(MemberId member) =>
+        member != _node.Self && _node.IsFit(member) && !_node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskNearlyFull);
+
     /// <summary>A leader accepts no write during an attempt, so there is a pause after each.</summary>
-    private void HandOver()
+    private void HandOver(Func<MemberId, bool> isBetter)
     {
-        if (context.Now < _nextHandOver) return;
-        var successors = _node.GetVoters().Where(_node.IsFit).ToList();
+        if (!context.IsLeading || context.Now < _nextHandOver) return;
+        var successors = _node.GetVoters().Where(isBetter).ToList();
         if (successors.Count == 0) return;
         _nextHandOver = context.Now + (3 * _node.Options.Election.Timeout);
         context.Tell(new HandOver(successors[_attempts++ % successors.Count]));

@@ -59,7 +59,7 @@ public sealed class NodeLeaseTests
         _node.Advance(TimeSpan.FromSeconds(10));
         _node.TakeProposals().ShouldBeEmpty();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
-        var forward = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>();
+        var forward = _node.Peers.Sent.OfType<Forward>().ShouldHaveSingleItem();
         forward.Kind.ShouldBe(RequestKind.Lease);
         forward.Payload.ToArray().ShouldBe(LeaseRequests.KeepAlive(Lease).ToArray());
         _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));

@@ -1,0 +1,28 @@
+using System.Collections.Immutable;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Mutants.Tests;
+
+/// <summary>Bugs that make a sick member worse than a dead one.</summary>
+public sealed class SickMemberBugs(ITestOutputHelper output) : KnownBugs(output)
+{
+    private const string Node = "src/ActorQuorum/";
+    private const string Withdrawal = Node + "Duties/Members/Withdrawal.cs";
+
+    private static readonly ImmutableArray<Mutant> All =
+    [
+        Bug("one full disk vetoes all puts", new Edit(Node + "Replicas/MemberFitness.cs", "return isFull &&", "return member.IsNone &&")),
+        Bug("other files on one disk limit the store",
+            new Edit(Node + "Duties/Alarms/DiskLimits.cs", "Math.Max(report.Bytes, report.WholeBytes)", "report.Bytes")),
+        Bug("unfit leader keeps leading", new Edit(Withdrawal, "if (successors.Count == 0) return;", "if (_attempts == 0) return;")),
+        Bug("unfit member keeps its clients", new Edit(Withdrawal, "var withdraws = isDue &&", "var withdraws = _attempts < 0 &&")),
+    ];
+
+    public static TheoryData<string> Names => GetNames(All);
+
+    [Theory]
+    [MemberData(nameof(Names))]
+    public void The_simulator_finds_the_bug(string bug) => AssertDetected(All, bug);
+
+    private static Mutant Bug(string name, params ImmutableArray<Edit> edits) => new(name, edits) { HasSickMembers = true };
+}
