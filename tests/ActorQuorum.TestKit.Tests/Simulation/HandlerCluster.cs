@@ -1,6 +1,7 @@
 using System.Globalization;
 using ActorQuorum.Configuration;
 using ActorQuorum.Processors;
+using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
@@ -40,7 +41,7 @@ internal sealed class HandlerCluster
         Add(store, number.ToString().Replace(",", "", StringComparison.Ordinal));
 
     public static string[] Problems(SimulatedNode node) =>
-        [.. node.Actors!.View.Problems.Published.Where(problem => problem.Member == node.Id).Select(problem => problem.Kind)];
+        [.. node.Actors!.View.Status.GetOwnProblems().Select(problem => problem.Kind)];
 
     /// <summary>Returns the handler's result, or the text of the error.</summary>
     public string Call(SimulatedNode node, string payload) => Await(Cluster.Enqueue(node, "add", payload, timeoutSeconds: 7));

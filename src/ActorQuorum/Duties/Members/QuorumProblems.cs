@@ -32,7 +32,8 @@ internal sealed class QuorumProblems(DutyContext context) : IDuty
         // A problem must end as soon as its cause does, because scripts wait for the one and then check the other.
         if (context.Now < _nextCheck && HasStarted && _board.Published.Count == 0) return;
         _nextCheck = context.Now + s_period;
-        var isLeaderless = context.Now - _leaderSeenAt >= s_patience;
+        var leaderlessTime = context.Now - _leaderSeenAt;
+        var isLeaderless = leaderlessTime >= s_patience && leaderlessTime >= 3 * _node.Options.Election.Timeout;
         var isMember = !CheckRemoval(isLeaderless);
         CheckVote();
         CheckLeader(isMember && isLeaderless);

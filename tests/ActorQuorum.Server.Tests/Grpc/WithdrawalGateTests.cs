@@ -1,0 +1,66 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Replicas;
+using ActorQuorum.Server.Etcd.Wire.V3Election;
+using ActorQuorum.StateMachine;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Server.Tests.Grpc;
+
+public sealed class WithdrawalGateTests
+{
+    private const string Campaign = "/v3electionpb.Election/Campaign";
+
+    [Theory]
+    [InlineData("grpc-go/1.59.0", "there is no connection available", 14)]
+    [InlineData("grpc-dotnet/2.0", "etcdserver: no leader", 0)]
+    public async Task A_put_gets_the_error_that_its_client_retries_until_the_member_returns(string agent, string error, int listCode)
+    {
+        await using var rig = await ServerRig.OpenAsync();
+        using var client = new WireClient(rig.Server.Address) { UserAgent = agent };
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("key") };
+        var problems = Withdraw(rig);
+
+        var refusal = await client.CallAsync(ServerRig.Put, put);
+
+        (refusal.Code, refusal.Message).ShouldBe((14, error));
+        (await new QuorumStore(rig.Node).GetAsync("key")).ShouldBeNull();
+        (await client.CallAsync(ServerRig.Status, new StatusRequest())).Code.ShouldBe(0);
+        (await client.CallAsync(ServerRig.MemberList, new MemberListRequest())).Code.ShouldBe(listCode);
+        problems.Clear(ProblemKind.Withdrawn);
+        (await client.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
+    }
+
+    [Fact]
+    public async Task A_stream_and_a_wait_end_and_the_candidate_keeps_its_place()
+    {
+        var time = new ManualTime();
+        await using var rig = await ServerRig.OpenAsync(time: time);
+        var store = new QuorumStore(rig.Node);
+        var name = ByteString.CopyFromUtf8("orders");
+        await rig.Client.CallAsync(Campaign, await CreateRequestAsync(1));
+        await using var stream = await rig.Client.OpenAsync("/v3electionpb.Election/Observe", new LeaderRequest { Name = name }).InTime();
+        var second = await CreateRequestAsync(2);
+        var joinedAt = rig.Node.Status.Revision + 1;
+        var waiting = rig.Client.CallAsync(Campaign, second);
+        await Eventually.ShouldBeAsync(() => rig.Node.Status.Revision == joinedAt, "the second candidate waits");
+
+        Withdraw(rig);
+        time.Advance(TimeSpan.FromSeconds(1));
+
+        (await waiting.InTime()).Message.ShouldBe("etcdserver: server stopped");
+        await stream.CopyToAsync(Stream.Null).InTime();
+        rig.Node.Status.Revision.ShouldBe(joinedAt);
+
+        async Task<CampaignRequest> CreateRequestAsync(long lease) =>
+            new() { Name = name, Lease = await store.Leases.GrantAsync(TimeSpan.FromMinutes(10), id: lease) };
+    }
+
+    private static ProblemBoard Withdraw(ServerRig rig)
+    {
+        var status = rig.Node.Status;
+        rig.Node.View = new(status.ClusterId, status.Self, status.Members, new KeyValueStore().Publish(0, 0));
+        rig.Node.View.Problems.Set(new(ProblemKind.Withdrawn, "Withdrawn.", "Wait."));
+        return rig.Node.View.Problems;
+    }
+}
