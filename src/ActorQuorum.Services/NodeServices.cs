@@ -113,7 +113,7 @@ internal sealed class NodeServices : IDisposable
 
     public void AddTo(IServiceRegistry registry)
     {
-        var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, _limits.PendingRequests / 4), Clients);
+        var keepAlives = new KeepAliveStreams(Streams.Spare, Math.Max(1, _limits.PendingRequests / 4), Clients, Withdrawal);
         var streamed = new StreamedCalls(Keys, _host.Instruments, Errors, _audit, SlowRequests);
         registry.Add(Keys, KeyValueBase.BindService);
         registry.Add(new LeaseService(_node, Access, _memory, keepAlives), Lease.BindService);

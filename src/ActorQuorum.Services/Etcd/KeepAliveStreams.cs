@@ -3,6 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Handling;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Etcd;
@@ -14,8 +15,9 @@ namespace ActorQuorum.Server.Etcd;
 /// <param name="spare">The memory for streams with many unanswered keep-alives.</param>
 /// <param name="maxRenewals">How many keep-alives of all streams the node gets at once, so that they cannot crowd out other calls.</param>
 /// <param name="clients">Ends the stream of a client that does not read.</param>
+/// <param name="withdrawal">Ends the stream when the node withdraws.</param>
 #pragma warning disable CA1001 // A SemaphoreSlim needs no disposal unless its wait handle is used.
-internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, SlowClientGuard clients)
+internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, SlowClientGuard clients, WithdrawalGate withdrawal)
 #pragma warning restore CA1001
 {
     /// <summary>The maximum number of unanswered keep-alives per stream. At this limit, no further requests are read.</summary>
@@ -37,7 +39,7 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         IAsyncStreamReader<LeaseKeepAliveRequest> requests, IServerStreamWriter<LeaseKeepAliveResponse> responses,
         ServerCallContext context, Renew renew)
     {
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
+        using var cancellation = withdrawal.Link(ClientCall.Of(context));
         using var slots = new SemaphoreSlim(MinPending);
         var memory = spare.CreateShare(divisor: 1);
         var pending = Channel.CreateBounded<Pending>(

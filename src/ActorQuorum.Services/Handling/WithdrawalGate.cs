@@ -51,7 +51,16 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
     /// <summary>Cancels a stream, or a wait for a lock, within a second of a withdrawal. Dispose the result when the call ends.</summary>
     public IDisposable? Supervise(ClientCall call)
     {
-        if (_served is null || !CallAccess.IsDataCall(call.Method)) return null;
+        // A stream of keep-alives needs a source of its own anyway, and is often opened for a single request.
+        if (!CallAccess.IsDataCall(call.Method) || call.Method == "/etcdserverpb.Lease/LeaseKeepAlive") return null;
+        var source = Link(call);
+        call.Begin(call.Method, call.Deadline, source.Token);
+        return source;
+    }
+
+    /// <summary>Returns a source that the call's token and a withdrawal cancel.</summary>
+    public CancellationTokenSource Link(ClientCall call)
+    {
         var supervised = new LongCall(this, call);
         lock (_gate)
         {
@@ -91,12 +100,10 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
         foreach (var call in ended) call.Cancel();
     }
 
-#pragma warning disable CA2213 // The source has no timer, and can be cancelled after the call has ended.
-    private sealed class LongCall : IDisposable
+    private sealed class LongCall : CancellationTokenSource
     {
         private readonly WithdrawalGate _owner;
         private readonly ClientCall _call;
-        private readonly CancellationTokenSource _source = new();
         private readonly CancellationTokenRegistration _link;
 
         public LongCall(WithdrawalGate owner, ClientCall call)
@@ -104,19 +111,17 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
             _owner = owner;
             _call = call;
             _link = call.CancellationToken.UnsafeRegister(static self => ((LongCall)self!).Cancel(), this);
-            call.Begin(call.Method, call.Deadline, _source.Token);
         }
 
         public void SendAway() => _call.IsSentAway = true;
 
-        public void Cancel() => _source.Cancel();
-
-        public void Dispose()
+#pragma warning disable CA2215 // The source has no timer, and can be cancelled after the call has ended.
+        protected override void Dispose(bool disposing)
+#pragma warning restore CA2215
         {
             lock (_owner._gate) _owner._longCalls.Remove(this);
             _link.Dispose();
             if (_call.IsSentAway) _call.CloseConnection(after: TimeSpan.Zero);
         }
     }
-#pragma warning restore CA2213
 }

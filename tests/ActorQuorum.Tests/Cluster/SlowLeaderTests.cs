@@ -55,7 +55,7 @@ public sealed class SlowLeaderTests
 
         rig.RunWithWrites("n2", seconds: 90);
         rig.NewLeaders.ShouldHaveSingleItem().ShouldNotBe("n1");
-        Problems(rig["n1"]).ShouldBe([ProblemKind.SlowDisk]);
+        Problems(rig["n1"]).ShouldBe([ProblemKind.Withdrawn, ProblemKind.SlowDisk, ProblemKind.NoSpareVoter]);
 
         rig["n1"].DiskLatency = DiskLatency.Fast;
         rig.RunWithWrites("n2", seconds: 30);

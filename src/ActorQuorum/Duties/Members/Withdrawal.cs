@@ -47,7 +47,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
 
         // Until the withdrawal, the caller can be a client, which "no leader" sends to another member.
         var error = _node.View.Withdrawal is null ? QuorumError.NoLeader : QuorumError.NoSpace;
-        return new(error, $"{problem.Description} Ask another member", CanWait: false);
+        return new(error, $"{problem.Description} Ask another member, or free some space on {_node.Name}", CanWait: false);
     }
 
     private bool HasRoom(MemberId member) =>
