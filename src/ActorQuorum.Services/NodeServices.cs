@@ -82,7 +82,7 @@ internal sealed class NodeServices : IDisposable
         Streams = new(host.Budget, Access);
         Withdrawal = new(node, host.Time);
         Handler = new(Access, Startup, Leader, Withdrawal, Errors, _audit);
-        Keys = new(node, Access, limits.RequestSizeBytes, _memory) { MaxTxnOperations = server.MaxTxnOperations };
+        Keys = new(node, Access, limits.RequestSizeBytes, _memory, _audit) { MaxTxnOperations = server.MaxTxnOperations };
         _watches = new()
         {
             EventMemory = host.Budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches, ProgressPeriod = server.ProgressInterval,

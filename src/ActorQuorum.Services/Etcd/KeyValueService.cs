@@ -1,3 +1,4 @@
+using System.Net;
 using ActorQuorum.Commands;
 using ActorQuorum.Node;
 using ActorQuorum.Platform.Turns;
@@ -17,13 +18,19 @@ namespace ActorQuorum.Server.Etcd;
 internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson)
 {
     public Requester? Requester { get; init; }
+
+    public AuditedRemoval? Removal { get; init; }
 }
+
+/// <summary>A <see cref="BulkRemoval"/> and its user.</summary>
+internal sealed record AuditedRemoval(AuditEvent Action, string? User);
 
 /// <summary>
 /// etcd's KV service. It validates requests before proposing them, so invalid ones never reach the log. A call has three steps:
 /// <c>Prepare</c>, <see cref="SendAsync"/> and <see cref="AnswerAsync"/>. Each throws to refuse the call.
 /// </summary>
-internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory) : KeyValueBase
+internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory, AuditLog audit)
+    : KeyValueBase
 {
     private readonly IServedNode? _batched = node as IServedNode;
 
@@ -35,26 +42,31 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     public StoreRequest Prepare(CommandKind kind, byte[] request, ClientCall call)
     {
         var message = RequestBuffer.GetMessage(request);
-        var read = Validate(kind, ref message);
+        var read = Validate(kind, ref message, out var removal);
         var caller = access.GetCaller(call);
         var bytes = Command.Prepend(message, kind, caller);
         LogText.Note(bytes, call.Trace);
         Check(bytes, read, caller);
-        return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson) { Requester = call.Trace };
+        return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson)
+        {
+            Requester = call.Trace,
+            Removal = removal is null ? null : new(removal, caller.User ?? call.Certificate?.Name),
+        };
     }
 
     /// <summary>Prepares a call of a stream, whose metadata does not apply to it.</summary>
     public StoreRequest Prepare(CommandKind kind, byte[] request, in Caller caller)
     {
         var message = RequestBuffer.GetMessage(request);
-        var read = Validate(kind, ref message);
+        var read = Validate(kind, ref message, out var removal);
         var bytes = Command.Prepend(message, kind, caller);
         Check(bytes, read, caller);
-        return new(bytes, read, IsJson: false);
+        return new(bytes, read, IsJson: false) { Removal = removal is null ? null : new(removal, caller.User) };
     }
 
     public ValueTask<CommandResult> SendAsync(in StoreRequest request, CancellationToken cancellationToken)
     {
+        if (request.Removal is not null) return new(SendAndRecordAsync(request, cancellationToken));
         if (request.Read is { } read)
             return _batched?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
                 ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
@@ -87,6 +99,24 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return marked;
     }
 
+    private async Task<CommandResult> SendAndRecordAsync(StoreRequest request, CancellationToken cancellationToken)
+    {
+        var removal = request.Removal!;
+        var client = request.Requester?.Connection as IPEndPoint;
+        try
+        {
+            var result = await SendAsync(request with { Removal = null }, cancellationToken);
+            if (result.IsSuccess) audit.OnRemoval(removal.Action, "done", removal.User, client);
+            return result;
+        }
+        catch (Exception e) when (e is OperationCanceledException or QuorumException)
+        {
+            // The command may still be applied.
+            audit.OnRemoval(removal.Action, "not confirmed", removal.User, client);
+            throw;
+        }
+    }
+
     private void Check(ReadOnlyMemory<byte> bytes, Consistency? read, in Caller caller)
     {
         if (read == Consistency.Serializable) access.CheckUser(caller);
@@ -96,8 +126,9 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     }
 
     /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
-    private Consistency? Validate(CommandKind kind, ref ReadOnlyMemory<byte> message)
+    private Consistency? Validate(CommandKind kind, ref ReadOnlyMemory<byte> message, out AuditEvent? removal)
     {
+        removal = BulkRemoval.Find(kind, message);
         switch (kind)
         {
             case CommandKind.Range:
@@ -106,6 +137,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             case CommandKind.Txn:
                 CallAccess.ThrowIf(TxnFields.Parse(message, MaxTxnOperations, out var txn));
                 CheckConflicts(txn);
+                removal = BulkRemoval.Find(txn);
                 if (txn.IsWide) message = MarkAsWide(message);
                 return !txn.IsReadOnly ? null : txn.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
             default:

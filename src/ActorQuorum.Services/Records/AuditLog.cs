@@ -8,7 +8,7 @@ namespace ActorQuorum.Server.Records;
 
 /// <summary>
 /// Records who has changed users, roles or members, taken a backup or erased data, and who was refused (docs/operate/logs.md,
-/// "Who did what"). Each success gets its own line. Failures can come in floods, so they are summed up.
+/// "Who did what"). Failures and removals of keys can come in floods, so they are summed up.
 /// </summary>
 internal sealed class AuditLog : IDisposable
 {
@@ -16,11 +16,14 @@ internal sealed class AuditLog : IDisposable
 
     private readonly ILogger _log;
     private readonly FloodSummary _failures;
+    private readonly FloodSummary _removals;
 
     public AuditLog(ILogger log, TimeProvider time)
     {
         _log = log;
         _failures = new(time, MaxKindsPerMinute, (kind, count) => log.LogWarning("{Count} more in the last minute: {Kind}", count, kind));
+        _removals = new(
+            time, MaxKindsPerMinute, (kind, count) => log.LogInformation("{Count} more in the last minute: {Kind}", count, kind));
     }
 
     /// <summary>
@@ -55,7 +58,21 @@ internal sealed class AuditLog : IDisposable
     public void OnUnknownUser(string user, string proof, IPEndPoint? client) =>
         OnFailure(new("login", $"user {LogText.Quote(user)}"), $"its {proof} is for a user who does not exist", user, client);
 
-    public void Dispose() => _failures.Dispose();
+    /// <summary>Records a <see cref="BulkRemoval"/>.</summary>
+    public void OnRemoval(AuditEvent action, string outcome, string? user, IPEndPoint? client)
+    {
+        if (_log.IsEnabled(LogLevel.Information) && _removals.Admits(GetKind(action, outcome, user, client), action.Subject))
+            Write(LogLevel.Information, action, outcome, user, client);
+    }
+
+    public void Dispose()
+    {
+        _failures.Dispose();
+        _removals.Dispose();
+    }
+
+    private static string GetKind(AuditEvent action, string outcome, string? user, IPEndPoint? client) =>
+        $"{action.Action}: {outcome} (user \"{LogText.Escape(user)}\", from {LogText.HostOf(client)})";
 
     /// <summary>A certificate names its owner even while authentication is off.</summary>
     private static string? GetUser(ClientCall call) => call.Trace.User ?? call.Certificate?.Name;
@@ -63,7 +80,7 @@ internal sealed class AuditLog : IDisposable
     private void OnFailure(AuditEvent action, string outcome, string? user, IPEndPoint? client)
     {
         if (!_log.IsEnabled(LogLevel.Warning)) return;
-        var kind = $"{action.Action}: {outcome} (user \"{LogText.Escape(user)}\", from {LogText.HostOf(client)})";
+        var kind = GetKind(action, outcome, user, client);
         if (_failures.Admits(kind, action.Subject)) Write(LogLevel.Warning, action, outcome, user, client);
     }
 

@@ -48,6 +48,9 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
     [InlineData("auth/role/add", """{"name":"r"}""", """role-add role "r": done""")]
     [InlineData("auth/disable", "{}", "auth-disable authentication: done")]
     [InlineData("cluster/member/remove", """{"ID":"255"}""", "member-remove member ff: failed with")]
+    [InlineData("kv/deleterange", """{"key":"YQ==","range_end":"Yg=="}""", """delete-range prefix "a": done""")]
+    [InlineData("kv/txn", """{"success":[{"request_delete_range":{"key":"YQ==","range_end":"Yg=="}}]}""", "txn-delete-range prefix")]
+    [InlineData("kv/compaction", """{"revision":1}""", "compact history before revision 1: done")]
     [InlineData("maintenance/snapshot", "{}", "backup all data: done")]
     public async Task An_administrative_call_is_recorded_with_its_user_and_address(string path, string body, string line)
     {

@@ -1,0 +1,38 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Server.Records;
+
+/// <summary>Recognizes the requests that can remove many keys or versions at once, for the audit log.</summary>
+internal static class BulkRemoval
+{
+    /// <summary>Returns null for any other request.</summary>
+    public static AuditEvent? Find(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
+    {
+        CommandKind.DeleteRange when DeleteRangeFields.Read(request, out var delete) is null && !delete.Interval.IsSingle =>
+            new("delete-range", LogText.Quote(delete.Interval)),
+        CommandKind.Compact when CompactionFields.Read(request, out var compaction) is null =>
+            new("compact", $"history before revision {compaction.Revision}"),
+        _ => null,
+    };
+
+    /// <summary>Names the first range that either branch deletes.</summary>
+    public static AuditEvent? Find(TxnFields txn) => txn.IsAlwaysCheap || txn.IsReadOnly || Find(txn.Body) is not { } delete
+        ? null
+        : new("txn-delete-range", delete.Subject);
+
+    private static AuditEvent? Find(TxnBody txn)
+    {
+        AuditEvent? found = null;
+        foreach (var operation in txn.Success) found ??= Find(operation);
+        foreach (var operation in txn.Failure) found ??= Find(operation);
+        return found;
+    }
+
+    private static AuditEvent? Find(TxnOperation operation) => operation.Kind switch
+    {
+        TxnOperationKind.DeleteRange => Find(CommandKind.DeleteRange, operation.Request),
+        TxnOperationKind.Txn => Find(operation.Nested),
+        _ => null,
+    };
+}
