@@ -1,9 +1,11 @@
 using System.Net;
 using ActorQuorum.Configuration;
+using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -83,7 +85,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
     internal static void CheckCertificates(NodeOptions options)
     {
         var time = TimeProvider.System;
-        if (options.Server.Tls is { } tls) _ = new ClientTls(tls, new(NullLogger.Instance, time), NullLogger.Instance, time);
+        if (options.Server.Tls is { } tls) new ClientTls(tls, new(NullLogger.Instance, time), NullLogger.Instance, time).Dispose();
     }
 
     /// <summary>Serves a node with a clock that tests can control.</summary>
@@ -131,7 +133,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var monitoringAddresses = await ListenAddress.ResolveAllAsync(
             server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, cancellationToken);
         var refusalLog = new RefusedConnectionLog(log, time);
-        var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time);
+        var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time) { Node = IServedNode.Of(node) };
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, DescriptorAccount.Process, log);
         var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers);
         var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers) { Memory = null };
@@ -141,7 +143,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
         try
         {
             await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);
-            await clients.StartAsync(new HttpApplication(api, api.HandleAsync), cancellationToken);
+            RequestDelegate serve = api.HandleAsync;
+            var application = new HttpApplication(api, tls is null ? serve : context => MemberAccess.FilterAsync(context, serve));
+            await clients.StartAsync(application, cancellationToken);
         }
         catch
         {
@@ -151,6 +155,7 @@ public sealed partial class EtcdServer : IAsyncDisposable
             throw;
         }
 
+        tls?.Node?.Certificates?.Clients = tls.Files;
         api.Instruments.ObserveConnections(() => clients.Port.Connections);
         var endPoints = listeners.ConvertAll(listener => listener.IPEndPoint!);
         if (server.Tls is not { ClientCertificates: ClientCertificates.Required, AllowsPlain: false })

@@ -13,6 +13,8 @@ internal static class CertificateFile
     /// <summary>The extended key usage for server authentication. A certificate that lists no usages is also valid for a server.</summary>
     public static Oid ServerPurpose { get; } = new("1.3.6.1.5.5.7.3.1");
 
+    public static Oid ClientPurpose { get; } = new("1.3.6.1.5.5.7.3.2");
+
     /// <summary>Whether an exception means that a file is missing or has no usable content.</summary>
     public static bool IsUnreadable(Exception e) =>
         e is IOException or UnauthorizedAccessException or CryptographicException
@@ -117,6 +119,15 @@ internal static class CertificateFile
         };
         policy.CustomTrustStore.AddRange(authorities);
         return policy;
+    }
+
+    /// <summary>Creates a chain that requires a server's certificate from one of these CAs. The caller builds it.</summary>
+    public static X509Chain CreateServerChain(X509Certificate2Collection authorities, X509Certificate2Collection? intermediates)
+    {
+        var chain = new X509Chain { ChainPolicy = CreatePolicy(authorities) };
+        chain.ChainPolicy.ApplicationPolicy.Add(ServerPurpose);
+        chain.ChainPolicy.ExtraStore.AddRange(intermediates ?? []);
+        return chain;
     }
 
     /// <summary>Explains why a chain is invalid.</summary>

@@ -2,12 +2,18 @@ namespace ActorQuorum.Tls;
 
 /// <summary>
 /// A value that is loaded from files and reloaded when one of them changes, so that certificates can be renewed without a restart.
-/// If the new files are invalid, the previous value is kept.
+/// If the new files are invalid, the previous value is kept. A separate thread reads them, because their disk can hang.
 /// </summary>
 internal sealed class ReloadedFiles<T>
     where T : class
 {
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(1);
+
+    /// <summary>Callers wait for a check only this long after its start.</summary>
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>A check that takes longer counts as failed.</summary>
+    private static readonly TimeSpan s_hangTime = TimeSpan.FromSeconds(4);
 
     private readonly Lock _gate = new();
     private readonly string[] _paths;
@@ -16,6 +22,8 @@ internal sealed class ReloadedFiles<T>
     private readonly TimeProvider _time;
     private FileState[] _states;
     private long _checkedAt;
+    private Task _check = Task.CompletedTask;
+    private volatile string? _failure;
     private volatile T _value;
 
     /// <param name="paths">The files to watch.</param>
@@ -32,31 +40,66 @@ internal sealed class ReloadedFiles<T>
         _checkedAt = time.GetTimestamp();
     }
 
-    /// <summary>The latest valid value. Cheap enough for every new connection: the files are checked at most once per second.</summary>
+    /// <summary>Runs the checks. By default, each gets a new thread.</summary>
+    public TaskScheduler Threads { get; init; } = TaskScheduler.Default;
+
+    /// <summary>The latest valid value, without a look at the files.</summary>
+    public T Loaded => _value;
+
+    /// <summary>The latest valid value after <see cref="RefreshAsync"/>.</summary>
     public T Current
     {
         get
         {
-            if (IsCheckDue) ReloadIfChanged();
+            RefreshAsync().GetAwaiter().GetResult();
             return _value;
         }
     }
 
-    private bool IsCheckDue => _time.GetElapsedTime(Volatile.Read(ref _checkedAt)) >= CheckPeriod;
-
-    /// <summary>Other callers wait for the check. The old value can be hours old, and could admit a certificate that is revoked.</summary>
-    private void ReloadIfChanged()
+    /// <summary>Why the files cannot be loaded now, or null.</summary>
+    public string? Failure
     {
+        get
+        {
+            lock (_gate)
+            {
+                var isHung = !_check.IsCompleted && _time.GetElapsedTime(_checkedAt) > s_hangTime;
+                return isHung ? $"The disk of \"{_paths[0]}\" does not answer." : _failure;
+            }
+        }
+    }
+
+    /// <summary>Checks the files at most once per second. All callers wait, because the old value may lack a revocation.</summary>
+    public async Task RefreshAsync()
+    {
+        Task check;
+        TimeSpan wait;
         lock (_gate)
         {
-            if (!IsCheckDue) return;
-            var states = ReadStates();
-            var hasChanged = !states.AsSpan().SequenceEqual(_states);
-            _states = states;
-            var failure = hasChanged ? TryReload() : null;
-            Volatile.Write(ref _checkedAt, _time.GetTimestamp());
-            if (hasChanged) _onReload(failure);
+            if (_check.IsCompleted && _time.GetElapsedTime(_checkedAt) >= CheckPeriod)
+            {
+                _checkedAt = _time.GetTimestamp();
+                const TaskCreationOptions Options = TaskCreationOptions.LongRunning | TaskCreationOptions.HideScheduler;
+                _check = Task.Factory.StartNew(ReloadIfChanged, CancellationToken.None, Options, Threads);
+            }
+
+            check = _check;
+            wait = s_maxWait - _time.GetElapsedTime(_checkedAt);
         }
+
+        if (wait > TimeSpan.Zero) await check.WaitAsync(wait, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>A failed reload is repeated, because its cause can be temporary.</summary>
+    private void ReloadIfChanged()
+    {
+        var states = ReadStates();
+        var hasChanged = !states.AsSpan().SequenceEqual(_states);
+        if (!hasChanged && _failure is null) return;
+        _states = states;
+        var failure = TryReload();
+        _failure = failure?.Message;
+        if (hasChanged || failure is null) _onReload(failure);
     }
 
     private Exception? TryReload()
@@ -66,7 +109,7 @@ internal sealed class ReloadedFiles<T>
             _value = _read();
             return null;
         }
-        catch (Exception e) when (CertificateFile.IsUnreadable(e))
+        catch (Exception e) when (CertificateFile.IsUnreadable(e) || e is NotSupportedException)
         {
             return e;
         }

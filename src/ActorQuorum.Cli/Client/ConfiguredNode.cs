@@ -42,9 +42,9 @@ internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
     {
         try
         {
-            return Options.Server.Tls is null
-                ? null
-                : OwnCertificates.CreateClient(Options, OwnCertificates.GetAuthorities(Options).First());
+            if (Options.Server.Tls is null) return null;
+            var authority = OwnCertificates.GetAuthorities(Options).First();
+            return OwnCertificates.CreateClient(Options, authority, callsItself: Endpoints.Length == 1);
         }
         catch (ArgumentException e)
         {

@@ -1,8 +1,11 @@
 using ActorQuorum.Configuration;
+using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Hosting;
 using ActorQuorum.Node.Backups;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.Server;
 using ActorQuorum.Voting;
@@ -31,11 +34,25 @@ internal static class StartCheck
             var system = RealEnvironment.DescribeSystem(options, ClusterIdentity.Create(options), loggers);
             await TryAsync(NodeSystem.CheckAsync(system), problems);
             await TryAsync(Task.Run(() => EtcdServer.CheckCertificates(options)), problems);
-            await TryAsync(Task.Run(() => AutomaticBackups.Check(options)), problems);
+            await TryAsync(BackupSettings.CheckAsync(options, TimeProvider.System), problems);
             problems.AddRange(FindSharedPorts(options, system.Listen ?? system.Address));
         }
 
         return problems;
+    }
+
+    /// <summary>Returns the faults that a node would report after its start. Call this only if there is no other problem.</summary>
+    public static IEnumerable<string> FindTlsFaults(NodeOptions options)
+    {
+        var peer = options.Members.FirstOrDefault(member => member.Name == options.Name)?.PeerAddress;
+        var host = HostAndPort.TryParse(peer ?? "")?.Host ?? "0.0.0.0";
+        var peers = AkkaSection.HasTls(options.Akka) ? PeerTls.ReadSettings(options.Akka.GetConfig(PeerTls.Section), host) : null;
+        var clients = options.Election.Protocol == ElectionProtocol.Constant ? null : options.Server.Tls?.ToPortSettings();
+        foreach (var settings in new[] { clients, peers }.OfType<PortTlsSettings>())
+        {
+            using var port = new PortTls(settings, static _ => { }, TimeProvider.System);
+            foreach (var fault in port.Faults) yield return $"{fault.Description} {fault.Remedy}";
+        }
     }
 
     private static async Task TryAsync(Task step, List<string> problems)

@@ -26,6 +26,9 @@ internal sealed class TlsClient
         _names = names;
     }
 
+    /// <summary>Accepts a server's certificate that the authorities have not signed. It must still be for the host.</summary>
+    public Func<X509Certificate2, X509Chain?, bool>? AlsoTrusts { get; set; }
+
     public bool HasCertificate => _certificate is not null;
 
     public DateTime? CertificateEnd => _certificate?.Current.GetEnd();
@@ -104,6 +107,7 @@ internal sealed class TlsClient
     {
         if (errors == SslPolicyErrors.None) return null;
         if (presented is not X509Certificate2 certificate) return "it has no certificate";
+        if (errors == SslPolicyErrors.RemoteCertificateChainErrors && AlsoTrusts?.Invoke(certificate, chain) == true) return null;
         return errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 certificate, chain, "its certificate is not valid for server authentication",

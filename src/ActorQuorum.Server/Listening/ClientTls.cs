@@ -1,6 +1,8 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Configuration;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Tls;
 using Microsoft.AspNetCore.Connections;
@@ -9,7 +11,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>Server-side TLS for client connections. It presents the node's certificate and validates client certificates.</summary>
-internal sealed class ClientTls
+internal sealed class ClientTls : IDisposable
 {
     /// <summary>The reasons for refusing a certificate differ within this many letters, and none of these comes from the client.</summary>
     private const int KindLength = 24;
@@ -19,24 +21,28 @@ internal sealed class ClientTls
     private readonly ServerTlsOptions _options;
     private readonly RefusedConnectionLog _refusalLog;
     private readonly ILogger _log;
-    private readonly TimeProvider _time;
-    private readonly HandshakeRules _handshake;
-    private readonly ReloadedFiles<LoadedCertificates> _files;
 
     /// <exception cref="IOException">A file cannot be used.</exception>
     public ClientTls(ServerTlsOptions options, RefusedConnectionLog refusalLog, ILogger log, TimeProvider time)
     {
-        (_options, _refusalLog, _log, _time) = (options, refusalLog, log, time);
-        _handshake = new(options.MinVersion, options.CipherSuites, (key, problem) => new IOException($"server.tls.{key} {problem}"));
+        _options = options;
+        _refusalLog = refusalLog;
+        _log = log;
         if (CertificateRules.FindProblem(options.AllowedHostNames) is { } wrongHost)
             throw new IOException($"server.tls.allowed-hostnames {wrongHost}");
-        string?[] paths = [options.Certificate, options.Key, options.Authority, options.RevocationList];
-        _files = new(paths.OfType<string>(), ReadFiles, OnReload, time);
-        WarnIfExpired(_files.Current.Certificate.TargetCertificate);
+        Files = new(options.ToPortSettings(), OnReload, time);
+        Files.Start();
         if (AllowsPlain) log.LogWarning("clients can still connect without TLS: remove server.tls.allow-plain when all of them use it");
     }
 
     public bool AllowsPlain => _options.AllowsPlain;
+
+    public PortTls Files { get; }
+
+    /// <summary>Null while the node loads its data.</summary>
+    public IServedNode? Node { get; init; }
+
+    public void Dispose() => Files.Dispose();
 
     /// <returns>The secured connection, or null if the handshake failed. Failures are logged.</returns>
     /// <exception cref="OperationCanceledException">The client was too slow.</exception>
@@ -46,7 +52,9 @@ internal sealed class ClientTls
         await Task.Yield();
         var stream = new SslStream(new PipeStream(connection.Transport));
         string? validationError = null;
-        var files = _files.Current;
+        ChainLink[] presentedChain = [];
+        ChainLink[] memberChain = [];
+        var files = await Files.RefreshAsync();
         var handshake = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = files.Certificate,
@@ -55,17 +63,24 @@ internal sealed class ClientTls
 
             // A resumed session lacks the client's intermediate certificates.
             AllowTlsResume = _options.ClientCertificates == ClientCertificates.Off,
-            EnabledSslProtocols = _handshake.Protocols,
-            CipherSuitesPolicy = _handshake.Suites,
+            EnabledSslProtocols = files.Handshake.Protocols,
+            CipherSuitesPolicy = files.Handshake.Suites,
             ClientCertificateRequired = _options.ClientCertificates != ClientCertificates.Off,
             CertificateChainPolicy = CertificateFile.CreatePolicy(files.Authorities),
-            RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                (validationError = Validate(certificate, chain, errors, files.Rules)) is null,
+            RemoteCertificateValidationCallback = (_, certificate, chain, errors) => Accepts(certificate, chain, errors),
         };
         try
         {
             await stream.AuthenticateAsServerAsync(handshake, cancellationToken);
-            return new TlsConnection(connection, stream);
+            var limit = validationError is null ? null : new MemberAccess(() => Close(connection, validationError));
+            return new TlsConnection(connection, stream, limit)
+            {
+                RevocationWatches =
+                [
+                    Files.Watch(presentedChain, reason => Close(connection, reason)),
+                    Node?.Certificates?.Peers?.Watch(memberChain, reason => Close(connection, reason)),
+                ],
+            };
         }
         catch (Exception cause) when (cause is not OperationCanceledException)
         {
@@ -80,6 +95,32 @@ internal sealed class ClientTls
             await stream.DisposeAsync();
             throw;
         }
+
+        // A member that is refused as a client still gets MemberAccess.
+        bool Accepts(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+        {
+            validationError = Validate(certificate, chain, errors, files.Rules);
+            if (certificate is not X509Certificate2 presented) return validationError is null;
+            presentedChain = ChainLink.ListAll(presented, chain);
+            if (validationError is null) return true;
+            if (files.Rules.CheckRevocation(presentedChain) is not null) return false;
+            if (presented.RawDataMemory.Span.SequenceEqual(files.Certificate.TargetCertificate.RawDataMemory.Span)) return true;
+            if (Node?.Certificates?.Peers is not { } peers) return errors == SslPolicyErrors.None && HasMemberHost(presented);
+            var verdict = peers.Loaded.JudgeMember(presented, chain);
+            memberChain = verdict.Chain;
+            return verdict.Refusal is null;
+        }
+    }
+
+    /// <summary>Without TLS between the members, only its host identifies a member's certificate.</summary>
+    private bool HasMemberHost(X509Certificate2 certificate) => Node?.View?.Members.Any(
+        member => HostAndPort.TryParse(member.ClientAddress) is { } at && certificate.MatchesHostname(at.Host, allowCommonName: false))
+        ?? false;
+
+    private void Close(ConnectionContext connection, string reason)
+    {
+        _refusalLog.Add(connection, reason[..KindLength], reason);
+        connection.Abort(new ConnectionAbortedException("The client's certificate is refused."));
     }
 
     /// <summary>Returns why a client's certificate is refused, or null.</summary>
@@ -117,25 +158,6 @@ internal sealed class ClientTls
             : $"the TLS handshake failed: {text}";
     }
 
-    private LoadedCertificates ReadFiles() => new(
-        Read("certificate", _options.Certificate, path => CertificateFile.ReadWithPrivateKey(path, _options.Key, _options.Password)),
-        _options.Authority is { } authority ? Read("authority", authority, CertificateFile.ReadAuthorities) : [],
-        new(
-            "server.tls", _options.RevocationList is { } list ? Read("revocation-list", list, path => new RevokedCertificates(path)) : null,
-            _options.AllowedCommonNames, _options.AllowedHostNames));
-
-    private static T Read<T>(string key, string path, Func<string, T> read)
-    {
-        try
-        {
-            return read(path);
-        }
-        catch (Exception cause) when (CertificateFile.IsUnreadable(cause))
-        {
-            throw new IOException($"server.tls.{key} cannot be read from \"{path}\": {cause.Message}", cause);
-        }
-    }
-
     private void OnReload(Exception? failure)
     {
         if (failure is not null)
@@ -146,23 +168,9 @@ internal sealed class ClientTls
             return;
         }
 
-        var certificate = _files.Current.Certificate.TargetCertificate;
+        var certificate = Files.Loaded.Certificate.TargetCertificate;
         _log.LogInformation(
             "the certificate files for clients were reloaded; the certificate is valid until {End:u}",
             certificate.NotAfter.ToUniversalTime());
-        WarnIfExpired(certificate);
     }
-
-    private void WarnIfExpired(X509Certificate2 certificate)
-    {
-        if (certificate.NotAfter < _time.GetUtcNow())
-        {
-            _log.LogError(
-                "the certificate in {Path} expired at {End:u}, so clients will refuse this node: replace the file",
-                _options.Certificate, certificate.NotAfter.ToUniversalTime());
-        }
-    }
-
-    private sealed record LoadedCertificates(
-        SslStreamCertificateContext Certificate, X509Certificate2Collection Authorities, CertificateRules Rules);
 }

@@ -34,6 +34,7 @@ internal sealed class PortListener : IDisposable
     private readonly KestrelServerOptions _options;
     private readonly KestrelServer _kestrel;
     private readonly RefusedConnectionLog _refusalLog;
+    private readonly ClientTls? _tls;
     private readonly List<(ListenAddress Address, IPEndPoint EndPoint)> _addresses = [];
 
     public PortListener(LimitOptions limits, int maxConnections, ClientTls? tls, RefusedConnectionLog refusalLog, ILoggerFactory loggers)
@@ -51,6 +52,7 @@ internal sealed class PortListener : IDisposable
         // Connections are charged once their protocol is known. This also limits the others, which need less.
         maxConnections = (int)Math.Min(maxConnections, HeapAccount.Process.TotalBytes / 4 / ConnectionAccount.Process.ConnectionBytes);
         _refusalLog = refusalLog;
+        _tls = tls;
         Port = new(transport, tls, refusalLog, maxConnections, s_firstLineTimeout, TimeProvider.System);
         _kestrel = new(Options.Create(_options), Port, loggers);
     }
@@ -111,6 +113,7 @@ internal sealed class PortListener : IDisposable
     {
         _kestrel.Dispose();
         Port.Dispose();
+        _tls?.Dispose();
     }
 
     private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)

@@ -15,7 +15,7 @@ internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnec
 {
     private readonly SslStream _stream;
 
-    public TlsConnection(ConnectionContext inner, SslStream stream)
+    public TlsConnection(ConnectionContext inner, SslStream stream, MemberAccess? limit)
         : base(inner)
     {
         _stream = stream;
@@ -28,8 +28,11 @@ internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnec
         inner.Transport = this;
         inner.Features.Set<ITlsConnectionFeature>(this);
         inner.Features.Set<ITlsApplicationProtocolFeature>(this);
-        inner.Features.Set(ClientCertificate is null ? null : CertificateUser.FromCertificate(ClientCertificate));
+        inner.Features.Set(limit);
+        inner.Features.Set(ClientCertificate is null || limit is not null ? null : CertificateUser.FromCertificate(ClientCertificate));
     }
+
+    public IDisposable?[] RevocationWatches { get; init; } = [];
 
     public PipeReader Input { get; }
 
@@ -46,6 +49,7 @@ internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnec
 
     public override async ValueTask DisposeAsync()
     {
+        foreach (var watch in RevocationWatches) watch?.Dispose();
         try
         {
             await using var stream = _stream;

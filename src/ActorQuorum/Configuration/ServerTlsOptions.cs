@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text;
+using ActorQuorum.Platform.Certificates;
 
 namespace ActorQuorum.Configuration;
 
@@ -57,6 +58,20 @@ public sealed record ServerTlsOptions
     /// (<c>server.tls.allowed-hostnames</c>).
     /// </summary>
     public IReadOnlyList<string> AllowedHostNames { get; init; } = [];
+
+    /// <exception cref="IOException">A setting cannot be enforced.</exception>
+    internal PortTlsSettings ToPortSettings() => new()
+    {
+        Section = "server.tls",
+        Handshake = new(MinVersion, CipherSuites, (key, problem) => new IOException($"server.tls.{key} {problem}")),
+        Certificate = new("server.tls.certificate", Certificate),
+        KeyPath = Key,
+        Password = Password,
+        Authority = Authority is null ? null : new("server.tls.authority", Authority),
+        RevocationList = RevocationList is null ? null : new("server.tls.revocation-list", RevocationList),
+        CommonNames = AllowedCommonNames,
+        HostNames = AllowedHostNames,
+    };
 
     /// <summary>Keeps the password out of <see cref="ToString"/>.</summary>
     [SuppressMessage("Style", "IDE0051", Justification = "The generated ToString calls it.")]

@@ -1,5 +1,8 @@
+using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Tls;
 
 namespace ActorQuorum.Joining;
 
@@ -10,14 +13,68 @@ internal static class OwnCertificates
 
     /// <summary>Returns the certificate authorities that may have signed the members' certificates. Null is the system's store.</summary>
     public static IEnumerable<string?> GetAuthorities(NodeOptions options) =>
-        new[] { options.Server.Tls?.Authority, options.Akka.GetString("akka.remote.socket.tls.authority.path", null) }
+        new[] { options.Server.Tls?.Authority, GetPeerSetting(options, "authority.path") }
             .Where(path => !string.IsNullOrEmpty(path)).Distinct().Append(null);
 
     /// <summary>The node's certificate is presented only if the cluster requires one, because its name becomes the user.</summary>
+    /// <param name="options">The node's settings.</param>
+    /// <param name="authority">One of <see cref="GetAuthorities"/>.</param>
+    /// <param name="callsItself">Whether only this node is called. It always recognizes the certificate of its client port.</param>
     /// <exception cref="ArgumentException">A file cannot be used.</exception>
-    public static TlsClient CreateClient(NodeOptions options, string? authority)
+    public static TlsClient CreateClient(NodeOptions options, string? authority, bool callsItself = false)
     {
         var own = options.Server.Tls is { ClientCertificates: ClientCertificates.Required } tls ? tls : null;
-        return TlsClient.Read(authority, own?.Certificate, own?.Key, Names, own?.Password) ?? TlsClient.CreateDefault(Names);
+        var member = GetPeerSetting(options, "certificate.path");
+        var client = own is not null && member is not null && !callsItself && IsRefusedAsClient(own)
+            ? TlsClient.Read(
+                authority, member, GetPeerSetting(options, "certificate.key"), Names, GetPeerSetting(options, "certificate.password"))
+            : TlsClient.Read(authority, own?.Certificate, own?.Key, Names, own?.Password);
+        client ??= TlsClient.CreateDefault(Names);
+        client.AlsoTrusts = (certificate, chain) => IsOfCluster(options, certificate, chain);
+        return client;
+    }
+
+    private static string? GetPeerSetting(NodeOptions options, string key) =>
+        options.Akka.GetString($"akka.remote.socket.tls.{key}", null) is { Length: > 0 } value ? value : null;
+
+    /// <summary>Assumes that the other members have the same rules for clients.</summary>
+    private static bool IsRefusedAsClient(ServerTlsOptions tls)
+    {
+        try
+        {
+            using var port = new PortTls(tls.ToPortSettings(), static _ => { }, TimeProvider.System);
+            var own = port.Loaded.Certificate;
+            using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy(port.Loaded.Authorities) };
+            chain.ChainPolicy.ApplicationPolicy.Add(CertificateFile.ClientPurpose);
+            chain.ChainPolicy.ExtraStore.AddRange(own.IntermediateCertificates.ToArray());
+            return !chain.Build(own.TargetCertificate) || port.Loaded.Rules.Check(own.TargetCertificate, chain) is not null;
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>The clients' authority need not have signed the nodes' certificates.</summary>
+    private static bool IsOfCluster(NodeOptions options, X509Certificate2 certificate, X509Chain? presented)
+    {
+        try
+        {
+            if (GetPeerSetting(options, "authority.path") is { } path)
+            {
+                var authorities = CertificateFile.ReadAuthorities(path);
+                using var chain = CertificateFile.CreateServerChain(authorities, presented?.ChainPolicy.ExtraStore);
+                if (chain.Build(certificate)) return true;
+            }
+
+            var isOutdated = presented?.ChainStatus.Any(each => each.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)) == true;
+            if (isOutdated || options.Server.Tls is not { } tls) return false;
+            var own = CertificateFile.ReadWithPrivateKey(tls.Certificate, tls.Key, tls.Password).TargetCertificate;
+            return own.RawDataMemory.Span.SequenceEqual(certificate.RawDataMemory.Span);
+        }
+        catch (Exception e) when (CertificateFile.IsUnreadable(e))
+        {
+            return false;
+        }
     }
 }

@@ -17,6 +17,8 @@ internal interface IServedNode : IWatchSource
     /// <summary>The view that the node's actors publish, or null without actors. It is cheaper to read than the whole status.</summary>
     ReplicaView? View => null;
 
+    NodeCertificates? Certificates => null;
+
     /// <summary>The users and roles as of the node's last applied entry.</summary>
     AuthState Auth { get; }
 

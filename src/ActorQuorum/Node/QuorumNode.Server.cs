@@ -22,6 +22,8 @@ public sealed partial class QuorumNode : IServedNode
 
     internal LostKeys LostKeys => new(this, _instance.Actors.Replica, _services.Time);
 
+    NodeCertificates IServedNode.Certificates => _certificates;
+
     AuthState IServedNode.Auth => _instance.Auth;
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;
@@ -42,7 +44,7 @@ public sealed partial class QuorumNode : IServedNode
 
     long IServedNode.GetCapacityBytes() => _instance.Actors.Replica.CapacityBytes;
 
-    Examination IServedNode.Examine() => SelfExamination.Take(_instance.Actors.Replica, _services.Files, _backups?.Age);
+    Examination IServedNode.Examine() => SelfExamination.Take(_instance.Actors.Replica, _services.Files, _backups?.Age, _certificates.Ends);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
 

@@ -29,12 +29,14 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     private readonly NodeOptions _options;
     private readonly Admission _admission;
     private readonly AutomaticBackups? _backups;
+    private readonly NodeCertificates _certificates;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes when the node begins to stop permanently, as opposed to restarting.</summary>
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopGate = new();
     private RaftInstruments? _instruments;
+    private ITimer? _coverageChecks;
     private Task? _stopping;
     private volatile RaftInstance _instance = null!;
 
@@ -45,6 +47,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
         _hashPace = new(_options.Snapshot.RateBytes, services.Time);
+        _certificates = new(_options.Name, () => Problems, TimeProvider.System);
         if (_options.Backup.Directory is not null) _backups = new(_options, services.Files.GetFreeBytes, services.Time, log);
     }
 
@@ -114,6 +117,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             options = await JoinRequest.PrepareAsync(options, tls: null, refusesFounder: false, cancellationToken).ConfigureAwait(false);
         if (NearbyDirectories.Check(new LocalFileSystem(), options) is { } nearby)
             options = options with { Warnings = [.. options.Warnings, nearby] };
+        await BackupSettings.CheckAsync(options, TimeProvider.System).ConfigureAwait(false);
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new LastingServices(options, loggers, builder, roles) { Opening = opening };
@@ -131,6 +135,8 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         }
 
         node._instruments = new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups);
+        node._instruments.ObserveCertificates(() => node._certificates.Ends);
+        node._coverageChecks = new BackupCoverage(options, () => node.Replica).Start();
         node._backups?.Start(node.ExportCurrentAsync, () => node.Replica);
         if (options.ReportsClientAddress)
             _ = ClientAddressReport.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
@@ -217,6 +223,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         NotifyRoleReaders();
         instance.BeginShutdown(ShutdownReason.Stop);
         var scripts = _services.Roles.StopAsync();
+        _coverageChecks?.Dispose();
         if (_backups is not null) await _backups.StopAsync().ConfigureAwait(false);
         await instance.ShutDownAsync(ShutdownReason.Stop).ConfigureAwait(false);
         instance.MarkAsLast();
@@ -240,6 +247,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             .ConfigureAwait(false);
         Replayed = new StartWatch(instance, _services.Time).Replayed;
         _instance = instance;
+        _certificates.Peers = instance.Actors.Replica.Peers.Tls;
         _ = WatchAsync(instance);
 
         // Notify RoleChanges readers again, because they may have read the role of the previous instance.

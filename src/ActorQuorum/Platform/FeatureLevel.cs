@@ -56,6 +56,9 @@ internal static class FeatureLevel
     /// <summary>The first level at which the log holds the outcomes of processors, so that no member executes their commands.</summary>
     public const int Outcomes = 11;
 
+    /// <summary>A member that supports this level says in its messages whether it takes automatic backups.</summary>
+    public const int BackupNotices = 11;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 11;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 
@@ -11,6 +12,9 @@ internal interface IPeers
     /// Whether a message is arriving slowly, so that an overdue answer may still be on its way. Its sender is not known before its end.
     /// </summary>
     bool IsReceivingSlowly => false;
+
+    /// <summary>Null without TLS.</summary>
+    PortTls? Tls => null;
 
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>
     /// <returns>False if the message definitely was not sent.</returns>
@@ -33,6 +37,9 @@ internal interface IPeers
 
     /// <summary>Returns the highest feature level that a connected member supports. Null if it has sent nothing yet.</summary>
     int? GetSupportedLevel(MemberId member) => null;
+
+    /// <summary>Whether a member takes automatic backups, according to its last message. Null if that is not known.</summary>
+    bool? TakesBackups(MemberId member) => null;
 
     /// <summary>The default is for peers without sockets, which have no queue.</summary>
     PeerQueue MeasureQueue(MemberId member) => default;

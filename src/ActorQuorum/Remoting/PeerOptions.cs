@@ -34,6 +34,8 @@ internal sealed record PeerOptions
     /// <summary>The highest feature level that this node supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
 
+    public bool TakesBackups { get; init; }
+
     /// <summary>Returns the feature level that this node has applied. The constant election has no log, so its level never rises.</summary>
     public Func<int> ClusterLevel { get; init; } = static () => FeatureLevel.Initial;
 
@@ -55,6 +57,6 @@ internal sealed record PeerOptions
 
     public MessageHeader CreateHeader(MemberId to) => new(ClusterId, Self, to, Incarnation, Process)
     {
-        ProtocolVersion = ProtocolVersion, SupportedLevel = SupportedLevel, Contact = Contact,
+        ProtocolVersion = ProtocolVersion, SupportedLevel = SupportedLevel, Contact = Contact, TakesBackups = TakesBackups,
     };
 }

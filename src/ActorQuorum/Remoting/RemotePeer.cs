@@ -68,6 +68,9 @@ internal sealed class RemotePeer
         set => _supportedLevel = value;
     }
 
+    /// <inheritdoc cref="IPeers.TakesBackups"/>
+    public bool? TakesBackups { get; set; }
+
     /// <summary>The connection state that was last logged. Null if none was logged.</summary>
     public bool? LoggedAsConnected { get; set; }
 

@@ -32,6 +32,7 @@ internal sealed partial class RemotePeers
         }
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
+        peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }

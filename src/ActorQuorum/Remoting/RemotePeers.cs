@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
@@ -42,6 +43,8 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     public int PeerCount => _peers.Count;
+
+    public PortTls? Tls => SendQueues.Get(_system).Tls;
 
     public bool IsReceivingSlowly => SendQueues.Get(_system).IsSlowFrameArriving;
 
@@ -102,6 +105,8 @@ internal sealed partial class RemotePeers : IPeers
     public PeerConnection GetConnectionStatus(MemberId member) => new(member, _peers.GetValueOrDefault(member)?.IsConnected == true);
 
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
+
+    public bool? TakesBackups(MemberId member) => _peers.GetValueOrDefault(member)?.TakesBackups;
 
     public int? GetSupportedLevel(MemberId member) =>
         _peers.GetValueOrDefault(member) is { IsConnected: true, SupportedLevel: > 0 and var level } ? level : null;

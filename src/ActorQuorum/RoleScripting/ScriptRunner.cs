@@ -39,8 +39,8 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     }
 
     /// <summary>Runs a script with a file as its argument. Returns true if it has exited with code 0.</summary>
-    public Task<bool> RunAsync(RoleScript script, string file, CancellationToken stopping) =>
-        RunAsync(script, new ScriptInput(file, "the node stopped") { Arguments = [file] }, stopping);
+    public Task<bool> RunAsync(RoleScript script, string file, Dictionary<string, string?> variables, CancellationToken stopping) =>
+        RunAsync(script, new ScriptInput(file, "the node stopped") { Arguments = [file], Variables = variables }, stopping);
 
     private async Task<bool> RunAsync(RoleScript script, ScriptInput input, CancellationToken stop)
     {
@@ -188,7 +188,7 @@ internal sealed record ScriptInput(string Occasion, string StopCause)
 {
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    public Dictionary<string, string?> Variables { get; } = [];
+    public Dictionary<string, string?> Variables { get; init; } = [];
 
     /// <summary>Whether its background processes end with the leadership.</summary>
     public bool IsLeader { get; init; }

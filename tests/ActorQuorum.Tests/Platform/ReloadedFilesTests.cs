@@ -55,6 +55,32 @@ public sealed class ReloadedFilesTests : IDisposable
     }
 
     [Fact]
+    public async Task A_hung_disk_holds_callers_for_one_second_and_is_reported()
+    {
+        using var disk = new ManualResetEventSlim(initialState: true);
+        var files = new ReloadedFiles<string>([_path], ReadSlowly, _ => { }, _time);
+        disk.Reset();
+        await File.WriteAllTextAsync(_path, "newer");
+        _time.Advance(s_checkPeriod);
+
+        var first = files.RefreshAsync();
+        _time.Advance(s_checkPeriod);
+
+        await first.InTime();
+        files.RefreshAsync().IsCompleted.ShouldBeTrue();
+        _time.Advance(4 * s_checkPeriod);
+        files.Failure.ShouldNotBeNull().ShouldContain("does not answer");
+        disk.Set();
+        await Eventually.ShouldBeAsync(() => files is { Loaded: "newer", Failure: null }, "the file is loaded");
+
+        string ReadSlowly()
+        {
+            disk.Wait();
+            return Read();
+        }
+    }
+
+    [Fact]
     public void A_broken_file_keeps_the_old_value_and_is_reported_once()
     {
         var files = Open();

@@ -25,7 +25,7 @@ public sealed class RevocationListTests : IDisposable
         chain.Build(user).ShouldBeTrue();
         WriteList(user, (isSignedByAuthority ? authority : stranger).Certificate);
 
-        var refusal = new CertificateRules("server.tls", new(_path), [], []).Check(user, chain);
+        var refusal = new CertificateRules("server.tls", [new(_path)], [], []).Check(user, chain);
 
         (refusal is not null).ShouldBe(isSignedByAuthority);
     }

@@ -15,7 +15,7 @@ internal static class ConfigCommand
         var changed = new Option<bool>("--changed") { Description = "Omit the keys that have their default." };
         var strict = new Option<bool>("--strict")
         {
-            Description = "Also refuse missing files and peers without TLS. By default, they are warnings.",
+            Description = "Also refuse missing files, TLS files that do not match, and peers without TLS. By default, they are warnings.",
         };
         var output = new OutputOption(OutputFormat.Simple);
         var check = new DocumentedCommand(
@@ -37,6 +37,8 @@ internal static class ConfigCommand
             List<string> warnings = [.. options.Warnings];
             if (!parsed.GetValue(strict)) options = DeploymentGaps.Excuse(options, warnings);
             var problems = await StartCheck.FindProblemsAsync(options);
+            var faults = parsed.GetValue(strict) ? problems : warnings;
+            if (problems.Count == 0) faults.AddRange(StartCheck.FindTlsFaults(options));
             foreach (var line in warnings.Concat(problems)) ErrorLine.Write(line);
             return problems.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
         });

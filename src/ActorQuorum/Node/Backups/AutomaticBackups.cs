@@ -1,9 +1,7 @@
-using System.Runtime.CompilerServices;
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.RoleScripting;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Node.Backups;
@@ -16,7 +14,7 @@ namespace ActorQuorum.Node.Backups;
 internal sealed class AutomaticBackups
 #pragma warning restore CA1001
 {
-    private const string Remedy = "The node's log has the details. Check the backup settings. The node tries again by itself.";
+    private const string Remedy = "Make backup.directory writable, with enough space, and backup.command work. The node tries again.";
     private const string GoneRemedy = "Put them back, or restart the node to take a new one. To move backups away, use backup.command.";
 
     private static readonly TimeSpan s_tick = TimeSpan.FromSeconds(1);
@@ -24,7 +22,10 @@ internal sealed class AutomaticBackups
     private static readonly TimeSpan s_firstRetry = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_maxRetry = TimeSpan.FromMinutes(15);
 
-    /// <summary>A write to a network disk may never end, and must not keep the node from stopping.</summary>
+    /// <summary>How long a stop waits for an unfinished file to be deleted.</summary>
+    private static readonly TimeSpan s_cleanupTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long a stop waits for the command to be killed.</summary>
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly NodeOptions _options;
@@ -32,8 +33,9 @@ internal sealed class AutomaticBackups
     private readonly ILogger _log;
     private readonly BackupFolder _folder;
     private readonly BackupWriter _writer;
-    private readonly RoleScript? _command;
-    private readonly ScriptRunner _scripts;
+    private readonly BackupThread _thread;
+    private readonly BackupOwners _owners;
+    private readonly BackupCommand? _command;
     private readonly CancellationTokenSource _stop = new();
     private readonly long _startedAt;
     private Task _running = Task.CompletedTask;
@@ -42,50 +44,35 @@ internal sealed class AutomaticBackups
     private StoredBackup? _undelivered;
 
     private volatile string? _failure;
-    private volatile bool _isFolderEmpty;
     private TimeSpan _nextLookAt;
     private long _failureCount;
 
-    /// <summary>When the newest backup was begun, since the start of the node. It is negative for an earlier one.</summary>
-    private volatile StrongBox<TimeSpan>? _newestAt;
+    /// <summary>The last backup that was taken. The schedule follows it, because another program may move each backup away.</summary>
+    private volatile DatedBackup? _last;
 
-    /// <exception cref="IOException">The settings cannot work.</exception>
+    private volatile FolderState _seen = new(Newest: null);
+
     public AutomaticBackups(NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time, ILoggerFactory loggers)
     {
-        Check(options);
         _options = options;
         _time = time;
         _startedAt = time.GetTimestamp();
         _log = loggers.CreateLogger(LogCategory.Audit);
-        _folder = new(options.Backup.Directory!, options.ClusterName, options.Name);
-        _writer = new(_folder, options, getFreeBytes, time);
-        _command = options.Backup.Command is { } command ? new("backup.command", Path.GetFullPath(command)) : null;
-        _scripts = new(options.Name, options.ClusterName, options.Backup.CommandTimeout, time, _log);
+        _thread = new(time, _stop.Token);
+        _folder = new(options.Backup.Directory!, options.ClusterName, options.Name) { DeleteFile = DeleteFile };
+        _writer = new(_folder, options, getFreeBytes, time, _thread.OnProgress);
+        _owners = new(options, time, _thread.OnProgress);
+        _command = options.Backup.Command is null ? null : new(options, _thread, time, _log);
     }
 
-    /// <summary>The age of the newest verified backup. Null if there is none.</summary>
-    public TimeSpan? Age => Now - _newestAt?.Value;
+    /// <summary>The age of the newest backup that the directory has, or that the command has moved away. Null if there is none.</summary>
+    public TimeSpan? Age => Now - _seen.Newest?.BegunAt;
 
     public long FailureCount => Interlocked.Read(ref _failureCount);
 
     private TimeSpan Now => _time.GetElapsedTime(_startedAt);
 
     private TimeSpan Period => _options.Backup.Period;
-
-    /// <summary>Finds the mistakes that no retry can fix.</summary>
-    /// <exception cref="IOException">The settings cannot work.</exception>
-    public static void Check(NodeOptions options)
-    {
-        if (options.Backup is not { Directory: { } directory } backup) return;
-        if (backup.Keep < 1 || backup.Period <= TimeSpan.Zero)
-            throw new IOException("backup.keep and backup.period must be above zero.");
-        if (string.IsNullOrWhiteSpace(directory) || File.Exists(directory))
-            throw new IOException($"backup.directory must name a directory, but is \"{directory}\".");
-        if (options.Storage == StorageKind.Disk && IsWithin(directory, options.DataDirectory))
-            throw new IOException($"backup.directory is inside the data directory {options.DataDirectory}: choose another one.");
-        if (backup.Command is { } command && ScriptCheck.ValidateUsable(Path.GetFullPath(command)) is { } why)
-            throw new IOException($"backup.command: the program {Path.GetFullPath(command)} {why}");
-    }
 
     /// <param name="export">Returns a snapshot with all writes that the cluster has acknowledged so far.</param>
     /// <param name="getReplica">Returns the node's current instance, which changes with a restart.</param>
@@ -96,52 +83,55 @@ internal sealed class AutomaticBackups
     {
         await _stop.CancelAsync().ConfigureAwait(false);
         await _running.WaitAsync(s_stopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _thread.Idle.WaitAsync(s_cleanupTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
-
-    private static bool IsWithin(string path, string parent) =>
-        Path.GetRelativePath(parent, path) is var relative && !Path.IsPathRooted(relative)
-        && relative.Split(Path.DirectorySeparatorChar)[0] != "..";
-
-    private static Task<T> RunOnThreadAsync<T>(Func<T> work) =>
-        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
 
     private async Task RunAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
         // It goes on while an attempt hangs.
-        using var reports = _time.CreateTimer(_ => Report(getReplica().View.Problems), null, s_tick, s_tick);
+        using var reports = _time.CreateTimer(_ => OnTick(getReplica().View.Problems), null, s_tick, s_tick);
 
         // Reading a large backup must not slow down the start.
         while (getReplica().View.Core.Leader.IsNone) await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
-        await TryAsync(() => RunOnThreadAsync(() => FindNewest(getReplica().Storage.Incarnation))).ConfigureAwait(false);
-        var (retryAt, retryPause) = (TimeSpan.Zero, s_firstRetry);
+        await TryAsync(() => ResumeAsync(getReplica().Storage.Incarnation)).ConfigureAwait(false);
+        var retryAt = TimeSpan.Zero;
+        var retryPause = s_firstRetry;
         while (true)
         {
             await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
             await LookAtFolderAsync().ConfigureAwait(false);
-            var isDue = !(Age < Period);
+            var isDue = !(Now - _last?.BegunAt < Period);
             if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
-            var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : DeliverAsync()).ConfigureAwait(false);
+            var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : DeliverAsync(getReplica())).ConfigureAwait(false);
             retryAt = isDone ? Now : Now + Min(retryPause, Period);
             retryPause = isDone ? s_firstRetry : Min(2 * retryPause, s_maxRetry);
             Report(getReplica().View.Problems);
         }
     }
 
-    /// <summary>A command may move each backup away. So may another program, and a new backup would then follow every look.</summary>
+    private Task<T> UseFolderAsync<T>(Func<T> work) => _thread.RunAsync(_folder.Directory, _ => work());
+
     private async Task LookAtFolderAsync()
     {
-        if (_command is not null || _newestAt is null || Now < _nextLookAt) return;
+        if (_last is not { } last || Now < _nextLookAt) return;
         _nextLookAt = Now + s_lookPeriod;
         try
         {
-            _isFolderEmpty = (await RunOnThreadAsync(_folder.List).ConfigureAwait(false)).Count == 0;
+            _seen = await UseFolderAsync(() => Look(last)).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _isFolderEmpty = true;
+            _seen = _seen with { Newest = null, Error = e.Message.TrimEnd('.') };
         }
+    }
+
+    private FolderState Look(DatedBackup last)
+    {
+        var all = _folder.List();
+        var hasLast = last.IsMovedByCommand || all.Exists(backup => backup.Path == last.File.Path);
+        return new(hasLast ? last : FindNewest(all, last.File.Incarnation)) { LostData = _owners.FindLostData(all, last.File) };
     }
 
     private async Task<bool> TryAsync(Func<Task> step)
@@ -163,71 +153,138 @@ internal sealed class AutomaticBackups
         }
     }
 
-    /// <summary>A restart continues the schedule. A backup from the future proves only that a clock was wrong.</summary>
-    private StoredBackup? FindNewest(ulong incarnation)
+    /// <summary>A backup from the future proves only that a clock was wrong.</summary>
+    private DatedBackup? FindNewest(List<StoredBackup> all, ulong incarnation)
     {
-        var (now, sinceStart) = (_time.GetUtcNow(), Now);
-        var newest = _folder.List().Where(backup => backup.Incarnation == incarnation && backup.Time <= now).MaxBy(backup => backup.Time);
-        if (newest is null) return null;
-        _newestAt = new(sinceStart - (now - newest.Time));
+        var now = _time.GetUtcNow();
+        var newest = all.Where(backup => backup.Incarnation == incarnation && backup.Time <= now).MaxBy(backup => backup.Time);
+        return newest is null ? null : new(newest, Now - (now - newest.Time));
+    }
+
+    /// <summary>A restart continues the schedule and the retries.</summary>
+    private async Task ResumeAsync(ulong incarnation)
+    {
+        if (await UseFolderAsync(() => FindNewest(_folder.List(), incarnation)).ConfigureAwait(false) is not { } newest) return;
+        _seen = new(newest);
         try
         {
-            BackupWriter.Verify(newest.Path);
+            await UseFolderAsync(() => BackupWriter.Verify(newest.File.Path, _thread.OnProgress)).ConfigureAwait(false);
         }
         catch
         {
-            _newestAt = null;
+            _seen = new(Newest: null);
             throw;
         }
 
-        if (File.Exists(_folder.PendingPath)) _undelivered = newest;
-        return newest;
+        if (await UseFolderAsync(() => _folder.IsPending(incarnation)).ConfigureAwait(false)) _undelivered = newest.File;
+        _last = newest;
     }
 
     private async Task TakeAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
         var begunAt = Now;
-        StoredBackup backup;
-        using (var snapshot = await export(_stop.Token).ConfigureAwait(false))
-        {
-            backup = await RunOnThreadAsync(() => Write(snapshot, getReplica())).ConfigureAwait(false);
-            _log.LogInformation(
-                "{Action} {Subject}: {Outcome} (automatic, {Bytes} bytes in {Path})",
-                "backup", "all data", "done", snapshot.SizeBytes, backup.Path);
-        }
+        var replica = getReplica();
 
-        _newestAt = new(begunAt);
-        _isFolderEmpty = false;
+        // This makes room if backup.keep was lowered. It also finds a hung directory before a snapshot is held.
+        await UseFolderAsync(() => Prune(replica.View.State.View.Revision, replica.Storage.Incarnation)).ConfigureAwait(false);
+        using var snapshot = new HeldSnapshot(await export(_stop.Token).ConfigureAwait(false));
+        var backup = await _thread.RunAsync(_folder.Directory, token => Write(snapshot, getReplica(), token)).ConfigureAwait(false);
+        _log.LogInformation(
+            "{Action} {Subject}: {Outcome} (automatic, {Bytes} bytes in {Path})",
+            "backup", "all data", "done", snapshot.SizeBytes, backup.Path);
+        var taken = new DatedBackup(backup, begunAt);
+        _seen = await UseFolderAsync(() => Look(taken)).ConfigureAwait(false);
+        _last = taken;
         _undelivered = backup;
-        await DeliverAsync().ConfigureAwait(false);
+        await DeliverAsync(getReplica()).ConfigureAwait(false);
     }
 
-    private StoredBackup Write(SnapshotExport snapshot, Replica replica)
+    private StoredBackup Write(HeldSnapshot snapshot, Replica replica, CancellationToken cancellationToken)
     {
-        // This matters only if backup.keep was lowered to make room.
-        _folder.Prune(_options.Backup.Keep, replica.View.State.View.Revision, replica.Storage.Incarnation);
-        var backup = _writer.Write(snapshot, replica, _stop.Token);
-        foreach (var error in _folder.Prune(_options.Backup.Keep, backup.Revision, backup.Incarnation))
+        var backup = _writer.Write(snapshot, replica, cancellationToken);
+        _owners.Add(backup.Incarnation, snapshot.Origin);
+        foreach (var error in Prune(backup.Revision, backup.Incarnation))
             _log.LogWarning("{Node} cannot delete an old backup: {Reason} Delete it yourself.", _options.Name, error);
         return backup;
     }
 
-    private async Task DeliverAsync()
+    private List<string> Prune(long revision, ulong incarnation) =>
+    [
+        .. _folder.DeleteLeftovers(incarnation, _time.GetUtcNow()),
+        .. _folder.Prune(_options.Backup.Keep, revision, incarnation, backup => _owners.IsOfCluster(backup, incarnation)),
+    ];
+
+    private void DeleteFile(string path)
     {
-        if (_command is not null && !await _scripts.RunAsync(_command, _undelivered!.Path, _stop.Token).ConfigureAwait(false))
-            throw new IOException($"backup.command has not accepted {_undelivered.Path}");
+        _thread.OnProgress();
+        File.Delete(path);
+    }
+
+    private async Task DeliverAsync(Replica replica)
+    {
+        var backup = _undelivered!;
+        if (_command is not null)
+        {
+            var isDrill = await UseFolderAsync(() => _owners.IsDrill(_folder.List(), backup)).ConfigureAwait(false);
+            await _command.RunAsync(backup, replica.Storage.ClusterId, isDrill, _stop.Token).ConfigureAwait(false);
+            var isMoved = await UseFolderAsync(() => !File.Exists(backup.Path)).ConfigureAwait(false);
+            _last = _last! with { IsMovedByCommand = isMoved };
+        }
+
+        // A mark that cannot be deleted only repeats the command after a restart.
+        await UseFolderAsync(() => _folder.DeletePendingMark(backup.Incarnation)).ConfigureAwait(false);
         _undelivered = null;
-        File.Delete(_folder.PendingPath);
+    }
+
+    private void OnTick(ProblemBoard problems)
+    {
+        _thread.AbandonIfStalled();
+        Report(problems);
     }
 
     private void Report(ProblemBoard problems)
     {
-        var description = _failure is { } failure ? $"The automatic backup of {_options.Name} has failed: {failure}."
-            : Age > (2 * Period) + s_firstRetry ? $"The newest backup of {_options.Name} is more than twice as old as backup.period."
-            : Age is null && Now > Min(Period, s_maxRetry) + s_firstRetry ? $"{_options.Name} has no backup yet."
-            : null;
-        if (description is not null) problems.Set(new(ProblemKind.BackupOverdue, description, Remedy));
-        else if (!_isFolderEmpty) problems.Clear(ProblemKind.BackupOverdue);
-        else problems.Set(new(ProblemKind.BackupOverdue, $"The backups of {_options.Name} are gone from {_folder.Directory}.", GoneRemedy));
+        if (FindOverdue() is { } overdue) problems.Set(overdue);
+        else problems.Clear(ProblemKind.BackupOverdue);
+        if (_seen.LostData is { } earlier) problems.Set(DescribeLostData(earlier));
+        else problems.Clear(ProblemKind.BackupsOfOtherData);
+    }
+
+    private NodeProblem? FindOverdue()
+    {
+        const ProblemKind Kind = ProblemKind.BackupOverdue;
+        var name = _options.Name;
+        var last = _last;
+        var seen = _seen;
+        if ((_failure ?? seen.Error) is { } failure) return new(Kind, $"The automatic backup of {name} has failed: {failure}.", Remedy);
+        if (seen.Newest is { } newest)
+        {
+            if (Now - newest.BegunAt <= (2 * Period) + s_firstRetry) return null;
+            var remedy = newest.BegunAt < last?.BegunAt ? $"Newer backups are gone. {GoneRemedy}" : Remedy;
+            return new(Kind, $"The newest backup of {name} is more than twice as old as backup.period.", remedy);
+        }
+
+        if (last is not null) return new(Kind, $"The backups of {name} are gone from {_folder.Directory}.", GoneRemedy);
+        return Now > Min(Period, s_maxRetry) + s_firstRetry ? new(Kind, $"{name} has no backup yet.", Remedy) : null;
+    }
+
+    private NodeProblem DescribeLostData(StoredBackup earlier) => new(
+        ProblemKind.BackupsOfOtherData, $"The cluster of {_options.Name} began empty, but {earlier.Path} has the data of an earlier one.",
+        "If the data was lost, restore that file with `aq snapshot restore`. "
+        + "Otherwise move it and all older backups out of backup.directory.");
+
+    /// <param name="File">The backup.</param>
+    /// <param name="BegunAt">The time since the start of the node. It is negative for an earlier backup.</param>
+    private sealed record DatedBackup(StoredBackup File, TimeSpan BegunAt)
+    {
+        public bool IsMovedByCommand { get; init; }
+    }
+
+    /// <summary>The result of the last look at the directory.</summary>
+    private sealed record FolderState(DatedBackup? Newest)
+    {
+        public StoredBackup? LostData { get; init; }
+
+        public string? Error { get; init; }
     }
 }

@@ -10,20 +10,33 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
 {
     private const string TimeFormat = "yyyyMMdd'T'HHmmss'Z'";
     private const string Extension = ".snap";
+    private const string PartExtension = ".part";
 
     /// <summary>Escaping keeps a name inside its file name, and ensures that no prefix begins with that of another member.</summary>
     private readonly string _prefix = $"{Escape(cluster)}_{Escape(member)}_";
 
     public string Directory { get; } = Path.GetFullPath(directory);
 
-    /// <summary>Only tests replace this.</summary>
+    /// <summary>Deletes an old backup, or a leftover.</summary>
     public Action<string> DeleteFile { get; init; } = File.Delete;
 
-    /// <summary>Where a backup is written and verified. The next attempt replaces what a crash has left there.</summary>
-    public string PartPath => Path.Combine(Directory, $"{_prefix}next.part");
+    /// <summary>Where a backup is written and verified. Neither a drill nor an undeletable leftover has the same name.</summary>
+    public string GetPartPath(ulong incarnation, DateTimeOffset time) =>
+        Path.Combine(Directory, $"{_prefix}{incarnation:x}_{time.ToUnixTimeMilliseconds()}{PartExtension}");
 
     /// <summary>This file exists while <c>backup.command</c> has not accepted the newest backup.</summary>
-    public string PendingPath => Path.Combine(Directory, $"{_prefix}upload.pending");
+    public string GetPendingPath(ulong incarnation) => Path.Combine(Directory, $"{_prefix}{incarnation:x}_upload.pending");
+
+    /// <summary>Takes over the mark of release 0.11, which has no incarnation.</summary>
+    public bool IsPending(ulong incarnation)
+    {
+        var oldPath = Path.Combine(Directory, $"{_prefix}upload.pending");
+        if (File.Exists(oldPath)) File.Move(oldPath, GetPendingPath(incarnation), overwrite: true);
+        return File.Exists(GetPendingPath(incarnation));
+    }
+
+    /// <returns>The error, if there is one.</returns>
+    public List<string> DeletePendingMark(ulong incarnation) => Delete([GetPendingPath(incarnation)]);
 
     public StoredBackup Name(DateTimeOffset time, long revision, ulong incarnation)
     {
@@ -39,19 +52,35 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     /// <summary>
     /// Deletes the oldest backups beyond a number. Revisions decide, because clocks can be wrong. A cluster that has lost its data must
     /// not push out the full backups with empty ones. So a backup above the store's revision neither counts nor goes, and neither does
-    /// the last one of an earlier data directory.
+    /// the last one of an earlier data directory. Backups of other clusters, such as the original of a drill, are left alone.
     /// </summary>
     /// <returns>The errors for the files that could not be deleted.</returns>
-    public List<string> Prune(int keep, long revision, ulong incarnation)
+    public List<string> Prune(int keep, long revision, ulong incarnation, Func<StoredBackup, bool> isOfCluster)
     {
-        var all = List().OrderByDescending(backup => (backup.Incarnation == incarnation, backup.Revision, backup.Time)).ToList();
+        var all = List().Where(isOfCluster)
+            .OrderByDescending(backup => (backup.Incarnation == incarnation, backup.Revision, backup.Time)).ToList();
         var lastOfEarlier = all.Where(backup => backup.Incarnation != incarnation).DistinctBy(backup => backup.Incarnation).Take(keep);
+        return Delete(all.Except(lastOfEarlier).Where(backup => backup.Revision <= revision).Skip(keep).Select(backup => backup.Path));
+    }
+
+    /// <summary>Deletes unfinished files. One from another data directory may be in use, unless it is a day old.</summary>
+    /// <returns>The errors for the files that could not be deleted.</returns>
+    public List<string> DeleteLeftovers(ulong incarnation, DateTimeOffset now)
+    {
+        if (!System.IO.Directory.Exists(Directory)) return [];
+        return Delete(System.IO.Directory.GetFiles(Directory, $"{_prefix}*{PartExtension}").Where(path =>
+            Path.GetFileName(path).StartsWith($"{_prefix}{incarnation:x}_", StringComparison.Ordinal)
+            || File.GetLastWriteTimeUtc(path) < now.AddDays(-1)));
+    }
+
+    private List<string> Delete(IEnumerable<string> paths)
+    {
         List<string> errors = [];
-        foreach (var old in all.Except(lastOfEarlier).Where(backup => backup.Revision <= revision).Skip(keep))
+        foreach (var path in paths)
         {
             try
             {
-                DeleteFile(old.Path);
+                DeleteFile(path);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

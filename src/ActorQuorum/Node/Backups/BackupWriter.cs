@@ -3,7 +3,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
-using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Node.Backups;
@@ -13,7 +12,9 @@ namespace ActorQuorum.Node.Backups;
 /// <param name="options">The node's settings.</param>
 /// <param name="getFreeBytes">Measures the free space of a directory.</param>
 /// <param name="time">The node's clock.</param>
-internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time)
+/// <param name="onProgress">Called whenever the disk has kept up.</param>
+internal sealed class BackupWriter(
+    BackupFolder folder, NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time, Action onProgress)
 {
     private const int PieceBytes = 256 << 10;
 
@@ -23,17 +24,19 @@ internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Fun
     /// <summary>Two directories whose free space differs by less count as being on one disk. That also finds volumes in one pool.</summary>
     private const int SameDiskBytes = 16 << 20;
 
-    /// <param name="export">The snapshot.</param>
+    /// <param name="export">The snapshot. It is released as soon as it is copied.</param>
     /// <param name="replica">The member whose state it has.</param>
     /// <param name="cancellationToken">Ends the copy.</param>
     /// <exception cref="IOException">The disk has no room, or the file cannot be written or verified.</exception>
     /// <exception cref="QuorumException">The node cannot supply the rest of the snapshot.</exception>
-    public StoredBackup Write(SnapshotExport export, Replica replica, CancellationToken cancellationToken)
+    public StoredBackup Write(HeldSnapshot export, Replica replica, CancellationToken cancellationToken)
     {
         var dataDisk = replica.Disk;
         var takenAt = time.GetUtcNow();
         WholeFile.CreateDirectory(folder.Directory, isPrivate: true);
-        using var file = new WholeFile(folder.PartPath, folder.PartPath);
+        var incarnation = replica.Storage.Incarnation;
+        var partPath = folder.GetPartPath(incarnation, takenAt);
+        using var file = new WholeFile(partPath, partPath);
         var sharesDisk = false;
         var piece = new byte[PieceBytes];
         var startedAt = Stopwatch.GetTimestamp();
@@ -44,25 +47,34 @@ internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Fun
                 PlatformCalls.FlushData(file.Stream.SafeFileHandle, file.PartPath);
                 sharesDisk = sharesDisk || (dataDisk is not null && SharesDisk());
                 RequireRoom(export.SizeBytes, export.SizeBytes - offset, sharesDisk ? dataDisk : null);
+                onProgress();
             }
 
             var pause = TimeSpan.FromSeconds((double)offset / options.Snapshot.RateBytes) - Stopwatch.GetElapsedTime(startedAt);
-            if (pause > TimeSpan.Zero) cancellationToken.WaitHandle.WaitOne(pause);
+            if (pause > TimeSpan.Zero)
+            {
+                cancellationToken.WaitHandle.WaitOne(pause);
+                onProgress();
+            }
+
             cancellationToken.ThrowIfCancellationRequested();
             file.Stream.Write(piece, 0, export.Read(offset, piece));
         }
 
+        export.Dispose();
         file.Close();
-        var backup = folder.Name(takenAt, Verify(file.PartPath), replica.Storage.Incarnation);
-        if (options.Backup.Command is not null) File.WriteAllBytes(folder.PendingPath, []);
+        var backup = folder.Name(takenAt, Verify(file.PartPath, onProgress), incarnation);
+        cancellationToken.ThrowIfCancellationRequested();
+        var pendingPath = folder.GetPendingPath(incarnation);
+        if (options.Backup.Command is not null && !File.Exists(pendingPath)) File.WriteAllBytes(pendingPath, []);
         file.CommitAs(backup.Path, replaces: true);
         return backup;
     }
 
     /// <summary>Reads the whole file, checks its checksums and its hash, and returns its revision.</summary>
-    public static long Verify(string path)
+    public static long Verify(string path, Action? onProgress = null)
     {
-        using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
+        using var reader = new SnapshotReader(new ObservedFile(LocalFile.OpenRead(path), onProgress), path, withHash: true);
         var revision = StateHead.Read(reader).Revision;
         reader.Skip();
         reader.Finish();
@@ -79,5 +91,18 @@ internal sealed class BackupWriter(BackupFolder folder, NodeOptions options, Fun
         if (freeBytes - unwrittenBytes >= keptBytes) return;
         var shared = dataDisk is null ? "" : $", and {keptBytes} must stay free for the data on the same disk";
         throw new IOException($"{folder.Directory} has {freeBytes} bytes free, but the backup needs {unwrittenBytes}{shared}");
+    }
+
+    private sealed class ObservedFile(IFile file, Action? onRead) : ReadOnlyFile
+    {
+        public override long Length => file.Length;
+
+        public override int Read(long offset, Span<byte> into)
+        {
+            onRead?.Invoke();
+            return file.Read(offset, into);
+        }
+
+        public override void Dispose() => file.Dispose();
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using ActorQuorum.Node.Backups;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
@@ -40,6 +41,11 @@ internal sealed class RaftInstruments : IDisposable
         Tags = [new("node", node)],
         Scope = scope,
     });
+
+    public void ObserveCertificates(Func<IEnumerable<CertificateEnd>> getEnds) => Gauges(
+        "actorquorum.certificate.expiry", "s", "When a loaded certificate or authority expires, as Unix time. Tags: setting.",
+        () => getEnds().Select(
+            end => new Measurement<long>(end.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", end.File.Name))));
 
     public void Dispose() => _meter.Dispose();
 

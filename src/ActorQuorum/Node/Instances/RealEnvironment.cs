@@ -96,6 +96,7 @@ internal sealed class RealEnvironment : IAsyncDisposable
                 .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
             DialAddresses = options.PeerDialAddresses,
             ClusterLevel = clusterLevel,
+            TakesBackups = options.Backup.Directory is not null,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,
             Time = services.Time,

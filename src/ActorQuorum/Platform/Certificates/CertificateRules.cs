@@ -4,11 +4,11 @@ namespace ActorQuorum.Platform.Certificates;
 
 /// <summary>Refuses some of the certificates that an authority has signed.</summary>
 /// <param name="section">The settings, for messages.</param>
-/// <param name="revoked">The revoked certificates, or null.</param>
+/// <param name="revoked">The files of revoked certificates that are in force.</param>
 /// <param name="commonNames">The allowed common names.</param>
 /// <param name="hostNames">The allowed hosts. If there are neither hosts nor common names, all names are allowed.</param>
 internal sealed class CertificateRules(
-    string section, RevokedCertificates? revoked, IReadOnlyList<string> commonNames, IReadOnlyList<string> hostNames)
+    string section, IReadOnlyList<RevokedCertificates> revoked, IReadOnlyList<string> commonNames, IReadOnlyList<string> hostNames)
 {
     private const string CommonNameId = "2.5.4.3";
 
@@ -21,18 +21,15 @@ internal sealed class CertificateRules(
     /// <summary>Returns why a certificate with a valid chain is refused, or null.</summary>
     public string? Check(X509Certificate2 certificate, X509Chain? chain)
     {
-        if (FindRevoked(certificate, chain) is { } listed)
-            return $"its certificate is revoked: {section}.revocation-list has the serial number {listed.SerialNumber}";
+        if (revoked.Count > 0 && CheckRevocation(ChainLink.ListAll(certificate, chain)) is { } refusal) return refusal;
         var isAllowed = (commonNames.Count == 0 && hostNames.Count == 0) || HasAllowedName(certificate) || HasAllowedHost(certificate);
         return isAllowed ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
     }
 
-    private X509Certificate2? FindRevoked(X509Certificate2 certificate, X509Chain? chain)
-    {
-        if (revoked is null) return null;
-        X509Certificate2[] path = [certificate, .. chain?.ChainElements.Skip(1).Select(element => element.Certificate) ?? []];
-        return path.Where((each, at) => revoked.Contains(each, issuer: path.ElementAtOrDefault(at + 1))).FirstOrDefault();
-    }
+    /// <summary>Returns the refusal if a certificate of the chain is revoked, or null.</summary>
+    public string? CheckRevocation(ChainLink[] chain) => Array.Find(chain, link => revoked.Any(file => file.Contains(link))) is { } listed
+        ? $"its certificate is revoked: {section}.revocation-list has the serial number {Convert.ToHexString(listed.SerialBytes)}"
+        : null;
 
     /// <summary>A subject with several common names must have only allowed ones, because one of them becomes the user.</summary>
     private bool HasAllowedName(X509Certificate2 certificate)

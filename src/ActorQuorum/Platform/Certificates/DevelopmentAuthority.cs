@@ -9,7 +9,6 @@ namespace ActorQuorum.Platform.Certificates;
 internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisposable
 {
     private const int SerialBytes = 16;
-    private static readonly Oid s_clientPurpose = new("1.3.6.1.5.5.7.3.2");
 
     public X509Certificate2 Certificate => certificate;
 
@@ -38,12 +37,12 @@ internal sealed class DevelopmentAuthority(X509Certificate2 certificate) : IDisp
             else names.AddDnsName(host);
         }
 
-        return Issue(name, [CertificateFile.ServerPurpose, s_clientPurpose], names.Build(), from, until);
+        return Issue(name, [CertificateFile.ServerPurpose, CertificateFile.ClientPurpose], names.Build(), from, until);
     }
 
     /// <summary>Issues a user certificate. A client that presents it is authenticated as the user, but cannot act as a node.</summary>
     public X509Certificate2 IssueForUser(string name, DateTimeOffset from, DateTimeOffset until) =>
-        Issue(name, [s_clientPurpose], null, from, until);
+        Issue(name, [CertificateFile.ClientPurpose], null, from, until);
 
     public void Dispose() => certificate.Dispose();
 

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 
 namespace ActorQuorum.Platform.Certificates;
 
@@ -25,6 +26,16 @@ internal sealed class HandshakeRules
     public SslProtocols Protocols { get; }
 
     public CipherSuitesPolicy? Suites { get; }
+
+    /// <summary>Whether one of the listed suites of TLS 1.2 works with a certificate's key. Those of TLS 1.3 work with any.</summary>
+    public bool Fits(X509Certificate2 certificate)
+    {
+        using var rsa = certificate.GetRSAPublicKey();
+        var needed = rsa is null ? "_ECDSA_WITH_" : "_RSA_WITH_";
+        var names = (Suites?.AllowedCipherSuites ?? []).Select(suite => suite.ToString());
+        var older = names.Where(name => name.Contains("_WITH_", StringComparison.Ordinal)).ToList();
+        return older.Count == 0 || older.Exists(name => name.Contains(needed, StringComparison.Ordinal));
+    }
 
 #pragma warning disable CA5398 // The operator has named the version.
     private static SslProtocols ReadVersions(string? minVersion, Func<string, Exception> fail)

@@ -14,6 +14,13 @@ internal sealed class RevokedCertificates
 
     private static readonly HashAlgorithmName[] s_hashes = [HashAlgorithmName.SHA256, HashAlgorithmName.SHA384, HashAlgorithmName.SHA512];
 
+    /// <summary>RSA and ECDSA, each with those hashes.</summary>
+    private static readonly string[] s_verifiableAlgorithms =
+    [
+        "1.2.840.113549.1.1.11", "1.2.840.113549.1.1.12", "1.2.840.113549.1.1.13",
+        "1.2.840.10045.4.3.2", "1.2.840.10045.4.3.3", "1.2.840.10045.4.3.4",
+    ];
+
     private readonly List<RevocationList> _lists = [];
 
     /// <param name="path">A PEM or DER file with one or more lists.</param>
@@ -36,13 +43,21 @@ internal sealed class RevokedCertificates
     }
 
     /// <summary>Some tools spell the issuer differently in a list. Its signature then shows whose list it is.</summary>
-    /// <param name="certificate">The certificate.</param>
-    /// <param name="issuer">The certificate that has signed it, if that is known.</param>
-    public bool Contains(X509Certificate2 certificate, X509Certificate2? issuer)
+    public bool Contains(ChainLink link) => _lists.Exists(
+        list => list.Serials.Contains(link.Serial) && (list.Issuer == link.IssuerName || IsSignedBy(list, link.IssuerBytes)));
+
+    /// <summary>Returns the issuer of a list that none of the authorities has made, or null. Two authorities can share a name.</summary>
+    public string? FindForeignIssuer(IReadOnlyList<X509Certificate2> authorities) =>
+        _lists.Find(list => !authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
+
+    private static bool IsFrom(RevocationList list, X509Certificate2 authority) =>
+        s_verifiableAlgorithms.Contains(list.Algorithm) ? IsSignedBy(list, authority) : list.Issuer == authority.SubjectName.Name;
+
+    private static bool IsSignedBy(RevocationList list, byte[]? issuerBytes)
     {
-        var serial = new BigInteger(certificate.SerialNumberBytes.Span, isUnsigned: true, isBigEndian: true);
-        return _lists.Exists(list => list.Serials.Contains(serial)
-            && (list.Issuer == certificate.IssuerName.Name || (issuer is not null && IsSignedBy(list, issuer))));
+        if (issuerBytes is null) return false;
+        using var issuer = X509CertificateLoader.LoadCertificate(issuerBytes);
+        return IsSignedBy(list, issuer);
     }
 
     private static bool IsSignedBy(RevocationList list, X509Certificate2 issuer)
@@ -63,7 +78,7 @@ internal sealed class RevokedCertificates
         var list = signed.ReadSequence();
 
         // Both parts name the algorithm of the signature. The list can begin with a version.
-        signed.ReadSequence();
+        var algorithm = signed.ReadSequence().ReadObjectIdentifier();
         var signature = signed.ReadBitString(out _);
         if (list.PeekTag() == Asn1Tag.Integer) list.ReadEncodedValue();
         list.ReadSequence();
@@ -74,8 +89,9 @@ internal sealed class RevokedCertificates
         var entries = list.HasData && list.PeekTag() == Asn1Tag.Sequence ? list.ReadSequence() : null;
         while (entries is { HasData: true })
             serials.Add(new(entries.ReadSequence().ReadIntegerBytes().Span, isUnsigned: true, isBigEndian: true));
-        return new(issuer, serials, signedBytes, signature);
+        return new(issuer, serials, signedBytes, algorithm, signature);
     }
 
-    private sealed record RevocationList(string Issuer, HashSet<BigInteger> Serials, ReadOnlyMemory<byte> SignedBytes, byte[] Signature);
+    private sealed record RevocationList(
+        string Issuer, HashSet<BigInteger> Serials, ReadOnlyMemory<byte> SignedBytes, string Algorithm, byte[] Signature);
 }

@@ -93,6 +93,7 @@ internal static partial class MessageEncoding
             Incarnation = header.Incarnation,
             Process = header.Process,
             SupportedLevel = (uint)header.SupportedLevel,
+            TakesBackups = header.TakesBackups,
         };
         if (header.Contact is { } contact)
         {
@@ -136,6 +137,7 @@ internal static partial class MessageEncoding
         {
             ProtocolVersion = wire.ProtocolVersion,
             SupportedLevel = (int)Math.Clamp(wire.SupportedLevel, FeatureLevel.Initial, int.MaxValue),
+            TakesBackups = wire.TakesBackups,
             Contact = wire.Port == 0
                 ? null
                 : new SenderContact(

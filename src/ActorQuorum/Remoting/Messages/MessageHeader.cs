@@ -15,6 +15,8 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
     /// <summary>The highest feature level that the sender supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
 
+    public bool TakesBackups { get; init; }
+
     /// <summary>The sender's name and address. Null in messages to nodes that already know the sender.</summary>
     public SenderContact? Contact { get; init; }
 }

@@ -4,8 +4,8 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Threads;
-using ActorQuorum.Tls;
 using Akka.Actor;
 using Akka.Remote.Transport;
 
@@ -15,7 +15,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// Opens the outgoing connections of a transport. An attempt waits for its backoff, and then has one timeout to resolve the name, connect
 /// and complete the TLS handshake. A connection is closed when its name moves to another address.
 /// </summary>
-internal sealed class PeerDialer(SocketTransport transport, ReloadedFiles<TlsIdentity>? identity, CancellationToken stopping)
+internal sealed class PeerDialer(SocketTransport transport, PortTls? files, CancellationToken stopping)
 {
     private readonly DialBackoff _backoff = new(TimeProvider.System);
     private readonly PeerNames _names = new(address => address.ResolveAsync(CancellationToken.None));
@@ -53,26 +53,27 @@ internal sealed class PeerDialer(SocketTransport transport, ReloadedFiles<TlsIde
         await PollingThread.LeaveAsync();
         var network = new HandshakeStream(socket);
         Stream stream = network;
-        string? refusal = null;
+        var verdict = new CertificateVerdict(Refusal: null);
         try
         {
-            if (identity is not null)
+            if (files is not null)
             {
                 var sslStream = new SslStream(stream);
                 stream = sslStream;
-                var tls = identity.Current.CreateClientOptions(at.Host, reason => refusal = reason);
+                var loaded = await files.RefreshAsync().ConfigureAwait(false);
+                var tls = PeerTls.CreateClientOptions(loaded, at.Host, result => verdict = result);
                 await sslStream.AuthenticateAsClientAsync(tls, timeout.Token).ConfigureAwait(false);
             }
 
             network.IsEstablished = true;
-            var association = transport.Open(stream, new FrameBuffer(stream), remote, reached);
+            var association = transport.Open(stream, new FrameBuffer(stream), remote, verdict.Chain, reached);
             if (reached is not null) _ = FollowNameAsync(association, at, reached);
             return association;
         }
         catch (Exception cause)
         {
             await stream.DisposeAsync().ConfigureAwait(false);
-            var problem = $"the TLS handshake failed ({refusal ?? cause.Message.TrimEnd('.')}).";
+            var problem = $"the TLS handshake failed ({verdict.Refusal ?? cause.Message.TrimEnd('.')}).";
             var where = reached is null ? $"{at}" : $"{at} ({reached})";
             if (cause is AuthenticationException)
                 transport.Warn($"dial {at}", remote, $"Cannot connect to {where}: {problem}", LogThrottle.ForeignPeriods);

@@ -1,4 +1,5 @@
 using System.Net;
+using ActorQuorum.Platform.Certificates;
 using Akka.Actor;
 
 namespace ActorQuorum.Remoting.Sockets;
@@ -7,6 +8,9 @@ namespace ActorQuorum.Remoting.Sockets;
 internal sealed class SendQueues : IExtension
 {
     private volatile IEnumerable<SocketAssociation> _open = [];
+
+    /// <summary>The certificates of these sockets. Null without TLS.</summary>
+    public PortTls? Tls { get; set; }
 
     public bool IsSlowFrameArriving => _open.Any(association => association.Progress.IsSlowFrameArriving);
 

@@ -125,6 +125,12 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
             CancellationToken.None, TaskContinuationOptions.OnlyOnRanToCompletion, TaskScheduler.Default);
     }
 
+    public void Fail(string kind, string reason)
+    {
+        _transport.Warn(kind, RemoteAddress, $"Closed the connection with {RemoteAddress.Host}:{RemoteAddress.Port}: {reason}.");
+        Close(DisassociateInfo.Unknown);
+    }
+
     public void SendReceipt()
     {
         lock (_gate)
@@ -250,12 +256,6 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
             Close(DisassociateInfo.Unknown);
             _received.Dispose();
         }
-    }
-
-    private void Fail(string kind, string reason)
-    {
-        _transport.Warn(kind, RemoteAddress, $"Closed the connection with {RemoteAddress.Host}:{RemoteAddress.Port}: {reason}.");
-        Close(DisassociateInfo.Unknown);
     }
 
     private static bool IsDisconnect(Exception cause) =>

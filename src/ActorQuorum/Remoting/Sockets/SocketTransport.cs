@@ -3,10 +3,10 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using ActorQuorum.Platform;
+using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Lanes;
-using ActorQuorum.Tls;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -21,7 +21,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
 
     private static readonly TimeSpan MinLastSendTimeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly ReloadedFiles<TlsIdentity>? _identity;
+    private readonly PortTls? _tls;
     private readonly ILoggingAdapter _log;
     private readonly LogThrottle _throttle = new(TimeProvider.System, WarningPeriod);
     private readonly ConcurrentDictionary<SocketAssociation, bool> _open = new();
@@ -38,8 +38,8 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         Options = new SocketTransportOptions(config);
         MaximumPayloadBytes = Options.MaxFrameBytes;
         _log = Logging.GetLogger(system, typeof(SocketTransport));
-        _identity = TlsIdentity.Load(config.GetConfig("tls"), OnReload);
-        _dialer = new(this, _identity, _stopping.Token);
+        if (PeerTls.ReadSettings(config.GetConfig("tls"), Options.Host) is { } tls) _tls = new(tls, OnReload, TimeProvider.System);
+        _dialer = new(this, _tls, _stopping.Token);
         _pending = new PendingConnections(Math.Min(Options.MaxPendingConnections, Descriptors.MaxPeerHandshakes));
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
         Lanes = PeerLanes.Enable(system, GetType());
@@ -47,6 +47,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         LifeReportPeriod = pause / 8;
         Time = system.Settings.Setup.Get<LinkTimeSetup>() is { HasValue: true } clock ? clock.Value.Time : TimeProvider.System;
         SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
+        SendQueues.Get(system).Tls = _tls;
     }
 
     public SocketTransportOptions Options { get; }
@@ -83,6 +84,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         var port = Options.Port != 0 ? Options.Port : ((IPEndPoint)listening.LocalEndPoint!).Port;
         _local = CreateAddress(Options.Host, port);
         var listener = new TaskCompletionSource<IAssociationEventListener>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _tls?.Start();
         _ = AcceptAsync(listening, listener.Task);
         return (_local, listener);
     }
@@ -91,7 +93,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     public async Task CheckListenAsync()
     {
         EndPoint address = new DnsEndPoint(Options.Listen.Host, Options.Listen.Port);
-        if (_identity is not null || Options.IsInsecure) return;
+        if (_tls is not null || Options.IsInsecure) return;
         try
         {
             var own = await OwnAddress.ResolveAsync(Options.Listen.Host, _stopping.Token).ConfigureAwait(false);
@@ -111,6 +113,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     public override async Task<bool> Shutdown()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
+        _tls?.Dispose();
         var open = _open.Keys;
         foreach (var association in open) association.CloseAfterSending();
         var flushTimeout = System.Settings.Config.GetTimeSpan("akka.remote.flush-wait-on-shutdown");
@@ -121,7 +124,11 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         return true;
     }
 
-    public void Dispose() => _stopping.Dispose();
+    public void Dispose()
+    {
+        _tls?.Dispose();
+        _stopping.Dispose();
+    }
 
     /// <summary>Logs a warning, at most once per kind and host within the given number of warning periods.</summary>
     public void Warn(string kind, Address peer, string text, int periods = 1)
@@ -130,11 +137,13 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         if (_throttle.Allows($"{kind} {peer.Host}", periods)) _log.Warning(text);
     }
 
-    public SocketAssociation Open(Stream stream, FrameBuffer received, Address remote, IPAddress? resolved = null)
+    public SocketAssociation Open(Stream stream, FrameBuffer received, Address remote, ChainLink[] chain, IPAddress? resolved = null)
     {
         var association = new SocketAssociation(this, stream, received, _local!, remote) { Resolved = resolved };
         _open.TryAdd(association, true);
         Descriptors.AddConnection();
+        if (_tls?.Watch(chain, reason => association.Fail("revoked", reason)) is { } watch)
+            _ = association.Closed.ContinueWith(_ => watch.Dispose(), TaskScheduler.Default);
         association.Start();
         if (_stopping.IsCancellationRequested) association.Close(DisassociateInfo.Shutdown);
         return association;
@@ -159,7 +168,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     /// </summary>
     private void CheckExposure(EndPoint endPoint)
     {
-        if (_identity is not null || (endPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address))) return;
+        if (_tls is not null || (endPoint is IPEndPoint own && IPAddress.IsLoopback(own.Address))) return;
         var address = endPoint is DnsEndPoint name ? $"{name.Host}:{name.Port}" : $"{endPoint}";
         if (!Options.IsInsecure)
         {
@@ -212,16 +221,16 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         handshake.CancelAfter(Options.HandshakeTimeout);
         var pending = _pending.Add(caller.Address, handshake);
-        string? refusal = null;
+        var verdict = new CertificateVerdict(Refusal: null);
         try
         {
             if (!TryMakeRoomFor(remote)) throw new IOException($"{_open.Count} connections are already open");
             PeerSockets.Tune(socket, Options.StallTimeout);
-            if (_identity is not null)
+            if (_tls is not null)
             {
                 var sslStream = new SslStream(stream);
                 stream = sslStream;
-                var tls = _identity.Current.CreateServerOptions(reason => refusal = reason);
+                var tls = PeerTls.CreateServerOptions(await _tls.RefreshAsync().ConfigureAwait(false), result => verdict = result);
                 await sslStream.AuthenticateAsServerAsync(tls, handshake.Token).ConfigureAwait(false);
             }
 
@@ -233,7 +242,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             }
 
             network.IsEstablished = true;
-            listener.Notify(new InboundAssociation(Open(stream, received, remote)));
+            listener.Notify(new InboundAssociation(Open(stream, received, remote, verdict.Chain)));
             _dialer.ResetBackoff();
         }
 #pragma warning disable CA1031 // Bad input from an unknown peer must affect only its own connection.
@@ -243,6 +252,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             await stream.DisposeAsync().ConfigureAwait(false);
             received?.Dispose();
             if (_stopping.IsCancellationRequested) return;
+            var refusal = verdict.Refusal;
             var reason = refusal ?? (cause is OperationCanceledException ? "it did not identify itself in time" : cause.Message);
             var periods = refusal is null ? 1 : LogThrottle.ForeignPeriods;
             var kind = refusal is null ? cause.GetType().Name : "certificate";

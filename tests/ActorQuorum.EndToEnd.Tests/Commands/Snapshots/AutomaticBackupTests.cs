@@ -35,6 +35,31 @@ public sealed class AutomaticBackupTests : IDisposable
         (await cluster.Nodes[2].ReadAsync("before")).ShouldBe("1");
     }
 
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task The_others_report_it_when_the_only_member_with_backups_is_replaced()
+    {
+        await using var cluster = new RealCluster(3, RealCluster.SteadyLeader);
+        var taker = cluster.Nodes[0];
+        var plain = await File.ReadAllTextAsync(taker.ConfigFile);
+        await File.AppendAllTextAsync(taker.ConfigFile, $"\nactorquorum.backup.directory = \"{_folder.Path.Replace('\\', '/')}\"\n");
+        await cluster.StartAsync();
+        var notes = cluster.Nodes.Skip(1).Select(node => Path.Combine(node.DataDirectory, "backups-expected")).ToList();
+        await Eventually.HoldsAsync("the others know of the backups", () => notes.TrueForAll(File.Exists));
+
+        await taker.KillAsync();
+        Directory.Delete(taker.DataDirectory, recursive: true);
+        await File.WriteAllTextAsync(taker.ConfigFile, plain);
+        taker.Start();
+
+        await Eventually.HoldsAsync("both report it", async () => await CountReportsAsync() == 2, cluster.Describe);
+        notes.ForEach(File.Delete);
+        await Eventually.HoldsAsync("the problem is gone", async () => await CountReportsAsync() == 0, cluster.Describe);
+
+        async Task<int?> CountReportsAsync() =>
+            (await cluster.Nodes[1].StatusAsync())?.Problems.Count(problem => problem.Kind == "backups-ended");
+    }
+
     [SkippableFact]
     public async Task A_snapshot_goes_through_a_pipe_and_a_closed_pipe_is_an_error()
     {

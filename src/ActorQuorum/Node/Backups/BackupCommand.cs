@@ -1,0 +1,30 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.RoleScripting;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>Hands a backup to <c>backup.command</c>.</summary>
+internal sealed class BackupCommand(NodeOptions options, BackupThread thread, TimeProvider time, ILogger log)
+{
+    private readonly RoleScript _script = new("backup.command", Path.GetFullPath(options.Backup.Command!));
+    private readonly ScriptRunner _runner = new(options.Name, options.ClusterName, options.Backup.CommandTimeout, time, log);
+
+    /// <summary>A drill gets another name, so that its uploads do not mix with those of the original.</summary>
+    /// <exception cref="IOException">The command has failed.</exception>
+    public async Task RunAsync(StoredBackup backup, ulong clusterId, bool isDrill, CancellationToken stopping)
+    {
+        Dictionary<string, string?> variables = new() { ["ACTORQUORUM_CLUSTER_ID"] = $"{clusterId:x}" };
+        if (isDrill) variables["ACTORQUORUM_CLUSTER"] = $"{options.ClusterName}-{clusterId:x}";
+        var running = await thread.RunAsync(_script.Path, StartAsync).ConfigureAwait(false);
+        if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command has not accepted {backup.Path}");
+
+        // Read the program first. A start that hangs holds a lock of the runtime, which the role scripts need too.
+        Task<bool> StartAsync(CancellationToken abandoned)
+        {
+            if (BackupSettings.ValidateCommand(options.Backup) is { } mistake) throw new IOException(mistake);
+            abandoned.ThrowIfCancellationRequested();
+            return _runner.RunAsync(_script, backup.Path, variables, stopping);
+        }
+    }
+}

@@ -1,0 +1,50 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>
+/// Reports that no member takes automatic backups any more. The header of each message says whether its sender does. A file in the data
+/// directory records that one did, so a node without a disk reports nothing.
+/// </summary>
+internal sealed class BackupCoverage(NodeOptions options, Func<Replica> getReplica)
+{
+    private const string NoteText = "A member has taken automatic backups. Delete this file if they have ended on purpose.\n";
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
+
+    /// <summary>Null until the file has been looked for.</summary>
+    private bool? _hasNote;
+
+    private string NotePath => Path.GetFullPath(Path.Combine(options.DataDirectory, "backups-expected"));
+
+    /// <summary>The timer has its own thread, which may wait for the disk.</summary>
+    public ITimer? Start()
+    {
+        if (options.Storage != StorageKind.Disk) return null;
+        Check();
+        return ThreadedTime.Instance.CreateTimer(_ => Check(), null, s_period, s_period);
+    }
+
+    private void Check()
+    {
+        var node = getReplica();
+        var answers = node.View.Members.Where(member => member.Id != node.Self).Select(member => node.Peers.TakesBackups(member.Id))
+            .Append(options.Backup.Directory is not null).ToList();
+        var isCovered = answers.Contains(true);
+        if (isCovered && _hasNote != true) _hasNote = HintFile.TryWrite(new LocalFileSystem(), NotePath, NoteText, isDurable: false);
+        if (!isCovered && _hasNote != false) _hasNote = File.Exists(NotePath);
+        if (isCovered || _hasNote == false)
+        {
+            node.View.Problems.Clear(ProblemKind.BackupsEnded);
+        }
+        else if (!answers.Contains(null) && !node.View.Core.Leader.IsNone)
+        {
+            node.View.Problems.Set(new(
+                ProblemKind.BackupsEnded, $"No member of the cluster of {node.Name} takes automatic backups any more.",
+                $"Set backup.directory on a member, and restart it. If you want no backups, delete {NotePath} on {node.Name}."));
+        }
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>Tells this cluster's backups from those of others with the same names. Only the <see cref="BackupThread"/> uses it.</summary>
+internal sealed class BackupOwners(NodeOptions options, TimeProvider time, Action onProgress)
+{
+    private const int MaxKnown = 1024;
+
+    /// <summary>All backups of one data directory have the same origin, so one header is read for each.</summary>
+    private readonly Dictionary<ulong, BackupOrigin> _origins = [];
+
+    public void Add(ulong incarnation, BackupOrigin origin)
+    {
+        if (_origins.Count >= MaxKnown) _origins.Clear();
+        _origins[incarnation] = origin;
+    }
+
+    /// <summary>Whether a backup is known to be from the cluster of a data directory.</summary>
+    public bool IsOfCluster(StoredBackup backup, ulong incarnation)
+    {
+        if (backup.Incarnation == incarnation) return true;
+        if (!_origins.TryGetValue(incarnation, out var own) || Find(backup) is not { } origin) return false;
+
+        // A cluster in memory is founded at each start, so its backups would pile up.
+        return options.Storage == StorageKind.Disk ? origin == own : origin.ClusterId == own.ClusterId;
+    }
+
+    /// <summary>Returns the newest backup of an earlier cluster, if the cluster of <paramref name="own"/> began empty.</summary>
+    public StoredBackup? FindLostData(List<StoredBackup> all, StoredBackup own) =>
+        Find(own) is { IsRebuilt: false } ? FindEarlier(all, own) : null;
+
+    /// <summary>Whether an earlier cluster still takes backups beside the cluster of <paramref name="own"/>.</summary>
+    public bool IsDrill(List<StoredBackup> all, StoredBackup own)
+    {
+        if (Find(own) is not { } origin || FindEarlier(all, own) is not { } earlier) return false;
+        var age = time.GetUtcNow() - earlier.Time;
+        return age >= TimeSpan.Zero && age < Incarnations.GetAge(origin.Founding, time) && age < 2 * options.Backup.Period;
+    }
+
+    private StoredBackup? FindEarlier(List<StoredBackup> all, StoredBackup own) => all
+        .Where(backup => Find(backup)?.Founding < Find(own)?.Founding && !IsOfCluster(backup, own.Incarnation))
+        .MaxBy(backup => backup.Time);
+
+    private BackupOrigin? Find(StoredBackup backup)
+    {
+        if (_origins.TryGetValue(backup.Incarnation, out var known)) return known;
+        var origin = BackupOrigin.Read(backup.Path);
+        onProgress();
+        if (origin is not null) Add(backup.Incarnation, origin);
+        return origin;
+    }
+}

@@ -1,0 +1,43 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.RoleScripting;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>Finds the mistakes in the backup settings that no retry can fix.</summary>
+internal static class BackupSettings
+{
+    /// <summary>A disk that takes longer does not hold up the start. The backups report it later.</summary>
+    public static readonly TimeSpan DiskTimeout = TimeSpan.FromSeconds(2);
+
+    /// <param name="options">The node's settings.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="isFile">Only tests replace this.</param>
+    /// <exception cref="IOException">The settings cannot work.</exception>
+    public static async Task CheckAsync(NodeOptions options, TimeProvider time, Func<string, bool>? isFile = null)
+    {
+        if (options.Backup is not { Directory: { } directory } backup) return;
+        if (backup.Keep < 1 || backup.Period <= TimeSpan.Zero)
+            throw new IOException("backup.keep and backup.period must be above zero.");
+        var noDirectory = $"backup.directory must name a directory, but is \"{directory}\".";
+        if (string.IsNullOrWhiteSpace(directory)) throw new IOException(noDirectory);
+        if (options.Storage == StorageKind.Disk && IsWithin(directory, options.DataDirectory))
+            throw new IOException($"backup.directory is inside the data directory {options.DataDirectory}: choose another one.");
+        isFile ??= File.Exists;
+        var look = new ReaderThreads().RunAsync(() => isFile(directory) ? noDirectory : ValidateCommand(backup), CancellationToken.None);
+        await ((Task)look).WaitAsync(DiskTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (look.IsCompleted && await look.ConfigureAwait(false) is { } mistake) throw new IOException(mistake);
+    }
+
+    /// <summary>Returns why the command cannot run, or null. It waits for the command's disk.</summary>
+    public static string? ValidateCommand(BackupOptions backup) =>
+        backup.Command is { } command && ScriptCheck.ValidateUsable(Path.GetFullPath(command)) is { } why
+            ? $"backup.command: the program {Path.GetFullPath(command)} {why}"
+            : null;
+
+    private static bool IsWithin(string path, string parent)
+    {
+        var relative = Path.GetRelativePath(parent, path);
+        return !Path.IsPathRooted(relative) && relative.Split(Path.DirectorySeparatorChar)[0] != "..";
+    }
+}

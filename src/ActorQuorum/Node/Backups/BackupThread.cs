@@ -1,0 +1,53 @@
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>
+/// Runs all work that touches the backup directory or the command, one step at a time. A step that makes no progress is abandoned. Later
+/// steps fail until it has returned, so a hung disk holds only one thread.
+/// </summary>
+internal sealed class BackupThread(TimeProvider time, CancellationToken stopping)
+{
+    public static readonly TimeSpan StallTimeout = TimeSpan.FromSeconds(30);
+
+    private volatile Task _step = Task.CompletedTask;
+    private volatile TaskCompletionSource? _stalled;
+    private long _progressAt;
+    private string _place = "";
+
+    /// <summary>Completes when the current step has returned.</summary>
+    public Task Idle => _step;
+
+    public void OnProgress() => Volatile.Write(ref _progressAt, time.GetTimestamp());
+
+    /// <summary>The owner calls this on a timer.</summary>
+    public void AbandonIfStalled()
+    {
+        var stalled = _stalled;
+        if (time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= StallTimeout) stalled?.TrySetResult();
+    }
+
+    /// <param name="place">The path that the step uses, for messages.</param>
+    /// <param name="step">The work. Its token is cancelled when it is abandoned.</param>
+    /// <exception cref="IOException">This step or an earlier one hangs.</exception>
+    public async Task<T> RunAsync<T>(string place, Func<CancellationToken, T> step)
+    {
+        if (!_step.IsCompleted) throw CreateError();
+        _place = place;
+        OnProgress();
+        _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var abandon = new CancellationTokenSource();
+        var token = abandon.Token;
+        var running = Task.Factory.StartNew(
+            () => step(token), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        _step = running;
+        await Task.WhenAny(running, _stalled.Task.WaitAsync(stopping)).ConfigureAwait(false);
+
+        // This also ends the registration with the token.
+        _stalled.TrySetResult();
+        if (running.IsCompleted) return await running.ConfigureAwait(false);
+        await abandon.CancelAsync().ConfigureAwait(false);
+        stopping.ThrowIfCancellationRequested();
+        throw CreateError();
+    }
+
+    private IOException CreateError() => new($"the disk of {_place} has not answered for {StallTimeout.TotalSeconds:0} s");
+}

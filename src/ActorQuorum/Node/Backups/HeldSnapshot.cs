@@ -1,0 +1,58 @@
+using ActorQuorum.Requests;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>
+/// Owns the snapshot that a backup reads. Any thread can release it without waiting, even while the backup's thread hangs in a write.
+/// It releases itself when the node needs the snapshot's disk space.
+/// </summary>
+internal sealed class HeldSnapshot : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly SnapshotExport _export;
+    private bool _isReading;
+    private bool _isReleased;
+
+    public HeldSnapshot(SnapshotExport export)
+    {
+        _export = export;
+        export.Aborted.Register(Dispose);
+    }
+
+    public long SizeBytes => _export.SizeBytes;
+
+    public BackupOrigin Origin => BackupOrigin.Of(_export.Head);
+
+    /// <inheritdoc cref="SnapshotExport.Read"/>
+    public int Read(long offset, Span<byte> buffer)
+    {
+        lock (_gate)
+        {
+            _export.ThrowIfAborted();
+            ObjectDisposedException.ThrowIf(_isReleased, this);
+            _isReading = true;
+        }
+
+        try
+        {
+            return _export.Read(offset, buffer);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _isReading = false;
+                if (_isReleased) _export.Dispose();
+            }
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _isReleased = true;
+            if (!_isReading) _export.Dispose();
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Tls;
+
+namespace ActorQuorum.Platform.Certificates;
+
+/// <summary>The certificates and lists that a port uses at one moment.</summary>
+internal sealed class LoadedTls
+{
+    private readonly PortTlsSettings _settings;
+
+    /// <summary>The last file without a foreign list. It stays in force, so that a wrong file readmits nobody.</summary>
+    private readonly RevokedCertificates? _trustedLists;
+
+    public LoadedTls(
+        PortTlsSettings settings, SslStreamCertificateContext certificate, X509Certificate2Collection authorities,
+        RevokedCertificates? lists, LoadedTls? previous)
+    {
+        _settings = settings;
+        Certificate = certificate;
+        Authorities = authorities;
+        var foreignIssuer = lists?.FindForeignIssuer([.. authorities, .. certificate.IntermediateCertificates]);
+        _trustedLists = foreignIssuer is null ? lists : previous?._trustedLists;
+        var inForce = new[] { lists, _trustedLists }.OfType<RevokedCertificates>().Distinct();
+        Rules = new(settings.Section, [.. inForce], settings.CommonNames, settings.HostNames);
+        Ends = [.. ListEnds()];
+        Faults = [.. FindFaults(foreignIssuer)];
+    }
+
+    public SslStreamCertificateContext Certificate { get; }
+
+    public X509Certificate2Collection Authorities { get; }
+
+    public HandshakeRules Handshake => _settings.Handshake;
+
+    public CertificateRules Rules { get; }
+
+    public IReadOnlyList<CertificateEnd> Ends { get; }
+
+    /// <summary>The ways in which the files and the settings contradict each other.</summary>
+    public IReadOnlyList<TlsFault> Faults { get; }
+
+    /// <summary>The CA must have signed a member's certificate, directly or through intermediate ones that the peer presented.</summary>
+    public CertificateVerdict JudgeMember(X509Certificate? certificate, X509Chain? presentedChain)
+    {
+        if (certificate is not X509Certificate2 member) return new("it presented no certificate");
+
+        // For an inbound connection, SslStream requires only the clientAuth extended key usage, which user certificates also have.
+        // Build a separate chain that requires serverAuth, so that a user cannot pose as a member.
+        using var chain = CertificateFile.CreateServerChain(Authorities, presentedChain?.ChainPolicy.ExtraStore);
+        if (chain.Build(member)) return new(Rules.Check(member, chain)) { Chain = ChainLink.ListAll(member, chain) };
+        return new(CertificateFile.Explain(
+            member, chain, "it presented a user certificate instead of a member certificate",
+            "its certificate is not signed by this cluster's certificate authority"));
+    }
+
+    private IEnumerable<CertificateEnd> ListEnds()
+    {
+        yield return new(_settings.Certificate, Certificate.GetEnd(), IsAuthority: false);
+        if (_settings.Authority is not { } file) yield break;
+
+        // During a change of the authority, the file has two. The one that has signed the node's certificate counts.
+        var issuer = (Certificate.IntermediateCertificates.LastOrDefault() ?? Certificate.TargetCertificate).Issuer;
+        var inUse = Authorities.MaxBy(authority => (authority.Subject == issuer, authority.NotAfter))!;
+        yield return new(file, inUse.NotAfter, IsAuthority: true);
+    }
+
+    private IEnumerable<TlsFault> FindFaults(string? foreignIssuer)
+    {
+        var file = _settings.Certificate;
+        if (foreignIssuer is not null && _settings is { RevocationList: { } list, Authority: { } authority })
+        {
+            yield return new(
+                $"{list.Name} has a list of \"{foreignIssuer}\", which no authority in {authority.Name} has signed.",
+                $"Replace {list.Path} with the list of a trusted authority. If an intermediate one made it, add that to {authority.Path}.");
+        }
+
+        if (!Handshake.Fits(Certificate.TargetCertificate))
+        {
+            yield return new(
+                $"{_settings.Section}.cipher-suites has no suite of TLS 1.2 that fits the key of {file.Name}.",
+                "Add a suite with ECDSA for an EC key, or with RSA for an RSA key. Then restart the node.");
+        }
+
+        if (_settings.PeerHost is { } host && FindOwnRefusal(host) is { } refusal)
+        {
+            yield return new(
+                $"Other members will refuse {file.Name}, because it {refusal}.",
+                $"Replace {file.Path} and its key with a member's certificate for {host} from an authority in {_settings.Authority!.Path}. "
+                + "That file must have the cluster's authority.");
+        }
+    }
+
+    private string? FindOwnRefusal(string host)
+    {
+        var own = Certificate.TargetCertificate;
+        using var chain = CertificateFile.CreateServerChain(Authorities, [.. Certificate.IntermediateCertificates]);
+
+        // The result is kept, so it must not depend on the time.
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
+        if (!chain.Build(own)) return $"is no member's certificate from an authority in {_settings.Authority!.Name}";
+        if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
+        var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;
+        return canBeDialled && !own.MatchesHostname(host) ? $"is not valid for {host}" : null;
+    }
+}
+
+internal sealed record CertificateEnd(FileSetting File, DateTimeOffset Time, bool IsAuthority);
+
+internal sealed record TlsFault(string Description, string Remedy);
+
+/// <param name="Refusal">Why the other side's certificate is refused, or null.</param>
+internal sealed record CertificateVerdict(string? Refusal)
+{
+    public ChainLink[] Chain { get; init; } = [];
+}

@@ -1,0 +1,122 @@
+using System.Collections.Concurrent;
+using System.Net.Security;
+using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Tls;
+
+namespace ActorQuorum.Platform.Certificates;
+
+/// <summary>
+/// Keeps the TLS files of a port loaded, and closes the connections of revoked certificates. The certificate, the authorities and the
+/// revocation list are reloaded separately, so that a bad file holds up no other.
+/// </summary>
+internal sealed class PortTls : IDisposable
+{
+    public static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(5);
+
+    private readonly Lock _gate = new();
+    private readonly ReaderThreads _threads = new(maxThreads: 3);
+    private readonly ConcurrentDictionary<WatchedConnection, bool> _connections = new();
+    private readonly PortTlsSettings _settings;
+    private readonly Action<Exception?> _onReload;
+    private readonly TimeProvider _time;
+    private readonly ReloadedFiles<SslStreamCertificateContext> _certificate;
+    private readonly ReloadedFiles<X509Certificate2Collection>? _authorities;
+    private readonly ReloadedFiles<RevokedCertificates>? _lists;
+    private volatile LoadedTls _loaded;
+    private ITimer? _timer;
+
+    /// <param name="settings">The settings.</param>
+    /// <param name="onReload">Called after each reload, with the exception if the reload failed.</param>
+    /// <param name="time">The clock.</param>
+    /// <exception cref="IOException">A file cannot be used.</exception>
+    public PortTls(PortTlsSettings settings, Action<Exception?> onReload, TimeProvider time)
+    {
+        _settings = settings;
+        _onReload = onReload;
+        _time = time;
+        _certificate = Open(
+            settings.Certificate, path => CertificateFile.ReadWithPrivateKey(path, settings.KeyPath, settings.Password), settings.KeyPath);
+        if (settings.Authority is { } authority) _authorities = Open(authority, CertificateFile.ReadAuthorities);
+        if (settings.RevocationList is { } list) _lists = Open(list, path => new RevokedCertificates(path));
+        _loaded = Combine(previous: null);
+    }
+
+    /// <summary>Called after each periodic check.</summary>
+    public Action? OnChecked { get; set; }
+
+    public LoadedTls Loaded => _loaded;
+
+    public IEnumerable<TlsFault> Faults => new[] { _certificate.Failure, _authorities?.Failure, _lists?.Failure }.OfType<string>()
+        .Select(failure => new TlsFault(
+            $"{failure.TrimEnd('.')}. The old content stays in use, but the next start would fail.",
+            "Put a complete and readable file there. The node loads it without a restart."))
+        .Concat(_loaded.Faults);
+
+    /// <summary>Starts the periodic checks.</summary>
+    public void Start() => _timer = _time.CreateTimer(state => _ = CheckAsync(), null, CheckPeriod, CheckPeriod);
+
+    public void Dispose() => _timer?.Dispose();
+
+    /// <summary>Returns the files for a new connection. It waits for the disk for at most a second.</summary>
+    public async Task<LoadedTls> RefreshAsync()
+    {
+        var refresh = RefreshFilesAsync();
+
+        // The caller's handshake must not run on a thread that reads the files.
+        if (!refresh.IsCompleted) await refresh.ContinueWith(static _ => { }, TaskScheduler.Default).ConfigureAwait(false);
+        return _loaded;
+    }
+
+    /// <summary>Calls <paramref name="close"/> with the reason if the chain is revoked before the result is disposed.</summary>
+    public IDisposable? Watch(ChainLink[] chain, Action<string> close)
+    {
+        if (_lists is null || chain.Length == 0) return null;
+        var connection = new WatchedConnection(this, chain, close);
+        _connections[connection] = true;
+
+        // The list can have changed during the handshake.
+        connection.CloseIfRevoked();
+        return connection;
+    }
+
+    private Task RefreshFilesAsync() => Task.WhenAll(
+        _certificate.RefreshAsync(), _authorities?.RefreshAsync() ?? Task.CompletedTask, _lists?.RefreshAsync() ?? Task.CompletedTask);
+
+    private async Task CheckAsync()
+    {
+        await RefreshFilesAsync().ConfigureAwait(false);
+        OnChecked?.Invoke();
+    }
+
+    private ReloadedFiles<T> Open<T>(FileSetting file, Func<string, T> read, string? keyPath = null)
+        where T : class =>
+        new(string.IsNullOrEmpty(keyPath) ? [file.Path] : [file.Path, keyPath], () => file.Read(read), OnReload, _time)
+        {
+            Threads = _threads,
+        };
+
+    private LoadedTls Combine(LoadedTls? previous) =>
+        new(_settings, _certificate.Loaded, _authorities?.Loaded ?? [], _lists?.Loaded, previous);
+
+    private void OnReload(Exception? failure)
+    {
+        if (failure is null)
+        {
+            lock (_gate) _loaded = Combine(_loaded);
+            foreach (var connection in _connections.Keys) connection.CloseIfRevoked();
+        }
+
+        _onReload(failure);
+    }
+
+    private sealed class WatchedConnection(PortTls port, ChainLink[] chain, Action<string> close) : IDisposable
+    {
+        public void CloseIfRevoked()
+        {
+            if (port._loaded.Rules.CheckRevocation(chain) is { } refusal && port._connections.TryRemove(this, out _)) close(refusal);
+        }
+
+        public void Dispose() => port._connections.TryRemove(this, out _);
+    }
+}

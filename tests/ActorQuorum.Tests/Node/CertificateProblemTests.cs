@@ -1,0 +1,151 @@
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Node;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Tests.Node;
+
+public sealed class CertificateProblemTests : IDisposable
+{
+    private static readonly DateTimeOffset s_start = DateTimeOffset.UtcNow.AddDays(-1);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("actorquorum-tls-");
+    private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
+    private readonly DevelopmentAuthority _namesake = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
+    private readonly ManualTime _time = new();
+    private readonly ProblemBoard _problems = new();
+    private PortTls _port = null!;
+    private int _writes;
+
+    public CertificateProblemTests()
+    {
+        _time.SetUtcNow(s_start.AddDays(1));
+        Write("ca", _authority.Certificate.ExportCertificatePem());
+        WriteCertificate(_authority);
+        WriteList(_authority);
+    }
+
+    public void Dispose()
+    {
+        _port?.Dispose();
+        _authority.Dispose();
+        _namesake.Dispose();
+        _folder.Delete(recursive: true);
+    }
+
+    [Fact]
+    public async Task A_certificate_that_ends_soon_is_a_problem_and_a_broken_list_does_not_block_its_renewal()
+    {
+        WriteCertificate(_authority, days: 14);
+        Open();
+        _problems.All.ShouldHaveSingleItem().Kind.ShouldBe(ProblemKind.CertificateExpiring);
+
+        Write("list", "");
+        WriteCertificate(_authority, days: 16);
+        await CheckAsync();
+
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("the next start would fail");
+    }
+
+    [Theory]
+    [InlineData(false, "127.0.0.9", "is not valid for 127.0.0.1")]
+    [InlineData(true, "127.0.0.1", "is no member's certificate")]
+    public async Task A_certificate_that_other_members_would_refuse_is_a_problem(bool isForeign, string host, string reason)
+    {
+        Open();
+        WriteCertificate(isForeign ? _namesake : _authority, host);
+        await CheckAsync();
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain(reason);
+
+        WriteCertificate(_authority);
+        await CheckAsync();
+        _problems.All.ShouldBeEmpty();
+    }
+
+    [Fact]
+    public async Task A_list_of_another_authority_is_a_problem_and_readmits_nobody()
+    {
+        using var member = _authority.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        WriteList(_authority, member);
+        Open();
+
+        WriteList(_namesake);
+        await CheckAsync();
+
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no authority");
+        _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("revoked");
+    }
+
+    [Fact]
+    public async Task A_revocation_closes_only_its_connections_even_beside_a_broken_certificate()
+    {
+        using var revoked = _authority.IssueForUser("revoked", s_start, s_start.AddDays(50));
+        using var other = _authority.IssueForUser("other", s_start, s_start.AddDays(50));
+        Open();
+        List<string> closed = [];
+        using var first = _port.Watch(ChainLink.ListAll(revoked, null), _ => closed.Add("open"));
+        using var second = _port.Watch(ChainLink.ListAll(other, null), _ => closed.Add("other"));
+
+        Write("certificate", "half");
+        WriteList(_authority, revoked);
+        await CheckAsync();
+        using var late = _port.Watch(ChainLink.ListAll(revoked, null), _ => closed.Add("in its handshake"));
+
+        closed.ShouldBe(["open", "in its handshake"]);
+    }
+
+    [SkippableFact]
+    public void Suites_that_do_not_fit_the_key_are_a_problem()
+    {
+        Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux can limit the suites.");
+
+        Open("TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384");
+
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("cipher-suites");
+    }
+
+    private FileSetting GetFile(string name) => new(name, Path.Combine(_folder.FullName, name));
+
+    private void Open(params string[] suites)
+    {
+        var settings = new PortTlsSettings
+        {
+            Section = "tls", Handshake = new(null, suites, (_, problem) => new IOException(problem)), PeerHost = "127.0.0.1",
+            Certificate = GetFile("certificate"), Authority = GetFile("ca"), RevocationList = GetFile("list"),
+        };
+        _port = new(settings, _ => { }, _time);
+        _port.Start();
+        _ = new NodeCertificates("n1", () => _problems, _time) { Peers = _port };
+    }
+
+    private async Task CheckAsync()
+    {
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _port.OnChecked += () => done.TrySetResult();
+        _time.Advance(PortTls.CheckPeriod);
+        await done.Task.InTime();
+    }
+
+    private void WriteCertificate(DevelopmentAuthority signer, string host = "127.0.0.1", int days = 50)
+    {
+        using var certificate = signer.IssueForNode("n1", [host], s_start, s_start.AddDays(days));
+        using var key = certificate.GetECDsaPrivateKey()!;
+        Write("certificate", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
+    }
+
+    private void WriteList(DevelopmentAuthority signer, X509Certificate2? revoked = null)
+    {
+        var list = new CertificateRevocationListBuilder();
+        if (revoked is not null) list.AddEntry(revoked);
+        Write("list", PemEncoding.WriteString("X509 CRL", list.Build(signer.Certificate, 1, s_start.AddDays(9), HashAlgorithmName.SHA256)));
+    }
+
+    private void Write(string name, string text)
+    {
+        File.WriteAllText(GetFile(name).Path, text);
+
+        // Two writes can fall into one tick of the file system's clock.
+        File.SetLastWriteTimeUtc(GetFile(name).Path, s_start.UtcDateTime.AddMinutes(++_writes));
+    }
+}
