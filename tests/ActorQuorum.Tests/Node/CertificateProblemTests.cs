@@ -14,7 +14,7 @@ public sealed class CertificateProblemTests : IDisposable
     private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
     private readonly DevelopmentAuthority _namesake = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
     private readonly ManualTime _time = new();
-    private readonly ProblemBoard _problems = new();
+    private readonly ProblemBoard _problems = new(new(new(1), "n1", "", ""), logger: null);
     private PortTls _port = null!;
     private int _writes;
 
