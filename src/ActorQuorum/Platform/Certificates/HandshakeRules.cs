@@ -30,9 +30,10 @@ internal sealed class HandshakeRules
     /// <summary>Whether one of the listed suites of TLS 1.2 works with a certificate's key. Those of TLS 1.3 work with any.</summary>
     public bool Fits(X509Certificate2 certificate)
     {
+        if (!OperatingSystem.IsLinux() || Suites is null) return true;
         using var rsa = certificate.GetRSAPublicKey();
         var needed = rsa is null ? "_ECDSA_WITH_" : "_RSA_WITH_";
-        var names = (Suites?.AllowedCipherSuites ?? []).Select(suite => suite.ToString());
+        var names = Suites.AllowedCipherSuites.Select(suite => suite.ToString());
         var older = names.Where(name => name.Contains("_WITH_", StringComparison.Ordinal)).ToList();
         return older.Count == 0 || older.Exists(name => name.Contains(needed, StringComparison.Ordinal));
     }
