@@ -134,8 +134,8 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             throw;
         }
 
-        node._instruments = new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups);
-        node._instruments.ObserveCertificates(() => node._certificates.Ends);
+        node._instruments =
+            new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups, () => node._certificates.Ends);
         node._coverageChecks = new BackupCoverage(options, () => node.Replica).Start();
         node._backups?.Start(node.ExportCurrentAsync, () => node.Replica);
         if (options.ReportsClientAddress)

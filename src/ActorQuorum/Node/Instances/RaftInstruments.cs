@@ -22,7 +22,9 @@ internal sealed class RaftInstruments : IDisposable
     private readonly Func<RaftActors> _actors;
 
     /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
-    public RaftInstruments(object scope, string node, ActorTally tally, Func<RaftActors> actors, AutomaticBackups? backups = null)
+    public RaftInstruments(
+        object scope, string node, ActorTally tally, Func<RaftActors> actors, AutomaticBackups? backups = null,
+        Func<IEnumerable<CertificateEnd>>? getCertificates = null)
     {
         _meter = CreateMeter(MeterName, scope, node);
         _actors = actors;
@@ -31,6 +33,7 @@ internal sealed class RaftInstruments : IDisposable
         AddStorageInstruments(tally);
         AddPeerInstruments(tally);
         AddBackupInstruments(backups);
+        AddCertificateInstruments(getCertificates);
     }
 
     private ReplicaView View => _actors().View;
@@ -41,11 +44,6 @@ internal sealed class RaftInstruments : IDisposable
         Tags = [new("node", node)],
         Scope = scope,
     });
-
-    public void ObserveCertificates(Func<IEnumerable<CertificateEnd>> getEnds) => Gauges(
-        "actorquorum.certificate.expiry", "s", "When a loaded certificate or authority expires, as Unix time. Tags: setting.",
-        () => getEnds().Select(
-            end => new Measurement<long>(end.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", end.File.Name))));
 
     public void Dispose() => _meter.Dispose();
 
@@ -176,6 +174,11 @@ internal sealed class RaftInstruments : IDisposable
             "actorquorum.backup.failures", "{backup}", "Failed attempts to write an automatic backup, or to run backup.command.",
             () => backups?.FailureCount ?? 0);
     }
+
+    private void AddCertificateInstruments(Func<IEnumerable<CertificateEnd>>? getEnds) => Gauges(
+        "actorquorum.certificate.expiry", "s", "When a loaded certificate or authority expires, as Unix time. Tags: setting.",
+        () => (getEnds?.Invoke() ?? []).Select(
+            end => new Measurement<long>(end.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", end.File.Name))));
 
     private void AddPeerInstruments(ActorTally tally)
     {
