@@ -9,7 +9,7 @@ using ActorQuorum.Tests.ActorSystems;
 namespace ActorQuorum.Tests.Node;
 
 /// <summary>A real node, whose automatic backups run on a manual clock.</summary>
-internal sealed class BackupRig : IAsyncDisposable
+internal sealed class BackupRig : IDisposable
 {
     private readonly RecordingLoggers _log = new();
     private readonly List<AutomaticBackups> _started = [];
@@ -54,9 +54,8 @@ internal sealed class BackupRig : IAsyncDisposable
         Directory.Delete(Options.DataDirectory, recursive: true);
     }
 
-    public async ValueTask DisposeAsync()
+    public void Dispose()
     {
-        await WipeAsync();
         Root.Delete(recursive: true);
         _log.Dispose();
     }

@@ -3,13 +3,15 @@ using ActorQuorum.Node.Backups;
 
 namespace ActorQuorum.Tests.Node;
 
-public sealed class BackupTests : IAsyncLifetime
+public sealed class BackupTests : IAsyncLifetime, IDisposable
 {
     private readonly BackupRig _rig = new();
 
     public Task InitializeAsync() => _rig.StartNodeAsync();
 
-    public Task DisposeAsync() => _rig.DisposeAsync().AsTask();
+    public Task DisposeAsync() => _rig.WipeAsync();
+
+    public void Dispose() => _rig.Dispose();
 
     [Fact]
     public async Task The_newest_backups_stay_and_other_files_are_left_alone()

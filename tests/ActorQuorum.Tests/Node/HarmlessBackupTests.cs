@@ -6,7 +6,7 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Tests.Node;
 
 /// <summary>Backups hurt neither their node, nor another cluster in the same directory.</summary>
-public sealed class HarmlessBackupTests : IAsyncLifetime
+public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
 {
     private readonly TaskCompletionSource _diskAnswers = new();
     private readonly BackupRig _rig = new();
@@ -16,8 +16,10 @@ public sealed class HarmlessBackupTests : IAsyncLifetime
     public Task DisposeAsync()
     {
         _diskAnswers.TrySetResult();
-        return _rig.DisposeAsync().AsTask();
+        return _rig.WipeAsync();
     }
+
+    public void Dispose() => _rig.Dispose();
 
     [Fact]
     public async Task A_hung_directory_does_not_block_the_start()
