@@ -1,7 +1,6 @@
 using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Cli.Doctor;
 

@@ -1,8 +1,6 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Dashboard.Wire;
-using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Server.Dashboard;
 

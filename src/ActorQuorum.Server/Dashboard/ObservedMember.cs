@@ -1,7 +1,5 @@
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Server.Dashboard;
 

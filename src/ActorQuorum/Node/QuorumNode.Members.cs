@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;

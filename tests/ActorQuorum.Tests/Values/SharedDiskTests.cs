@@ -20,13 +20,14 @@ public sealed class SharedDiskTests
     [Theory]
     [InlineData(1)]
     [InlineData(40)]
-    public void A_leader_refuses_puts_and_keeps_running(int count)
+    public void A_leader_hands_over_and_keeps_running(int count)
     {
         _leader.Disk.CapacityBytes = _leader.Disk.UsedBytes + LeftBytes;
 
         var last = PutMoreThanIsLeft(count)[^1];
 
-        last.Error.ShouldBe(QuorumError.NoSpace);
+        last.Error.ShouldBe(QuorumError.NoLeader);
+        _cluster.Leader.ShouldNotBeNull().ShouldNotBe(_leader);
         last.Message!.ShouldContain($"free some space on {_leader.Name}");
         ShouldRecover(_leader);
     }

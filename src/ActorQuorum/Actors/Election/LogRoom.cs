@@ -56,6 +56,7 @@ internal sealed class LogRoom(ActorHost context, Replica node)
         if (last.Index <= lastIndex) return false;
         if (_droppedIndex != lastIndex + 1) (_droppedIndex, _askAt) = (lastIndex + 1, now + s_patience);
         if (now >= _askAt && append.CommitIndex > lastIndex) AskForSnapshot(append.CommitIndex, now);
+        if (node.View.Problems.Find(ProblemKind.CannotCatchUp) is not null) return false;
         node.View.Problems.Set(new(
             ProblemKind.CannotCatchUp, $"{node.Name} is behind, because its disk has no room for more entries of the log.",
             "Free space on its disk, enlarge the disk, or delete keys and compact. The member then catches up by itself."));

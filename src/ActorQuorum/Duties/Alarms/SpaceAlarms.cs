@@ -103,7 +103,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
-        if (_node.IsFullAndSpare(_node.Self)) return s_awaitsSuccessor;
+        if (disk != DiskSpace.Enough && WouldSuccessorAccept(request.Payload)) return s_awaitsSuccessor;
         Blocked.OnWriteRefused();
         var reason = disk != DiskSpace.Enough
                 ? $"the leader's disk is nearly full; free some space on {_node.Name}, and writes will resume automatically"
@@ -118,6 +118,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
+
+    /// <summary>A put needs a majority with room, but a delete needs only a leader with room.</summary>
+    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _node.IsFullAndSpare(_node.Self)
+        || (!RequestCost.NeedsSpace(command) && _node.GetVoters().Any(voter => voter != _node.Self && _node.IsFit(voter)));
 
     /// <summary>A delete can be as long as its key. From feature level 9, deletes are paced, so they may use half the reserve.</summary>
     private bool FitsReserve(int commandBytes)

@@ -4,7 +4,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Duties.Members;
 

@@ -45,9 +45,8 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
         if (request is not { Kind: RequestKind.Command, IsForwarded: false } || !_node.IsFullAndSpare(_node.Self)) return null;
         if (_node.View.Problems.Find(ProblemKind.CannotCatchUp) is not { } problem) return null;
 
-        // Until the withdrawal, the caller can be a client, which "no leader" sends to another member.
-        var error = _node.View.Withdrawal is null ? QuorumError.NoLeader : QuorumError.NoSpace;
-        return new(error, $"{problem.Description} Ask another member, or free some space on {_node.Name}", CanWait: false);
+        // The caller can also be a client whose call was under way, and this error sends it to another member.
+        return new(QuorumError.NoLeader, $"{problem.Description} Ask another member, or free some space on {_node.Name}", CanWait: false);
     }
 
     private bool HasRoom(MemberId member) =>
