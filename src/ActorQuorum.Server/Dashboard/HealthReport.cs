@@ -1,4 +1,3 @@
-using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Dashboard.Wire;
 
