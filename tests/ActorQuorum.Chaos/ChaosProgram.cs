@@ -36,6 +36,9 @@ internal static class ChaosProgram
             case ["member", .. var settings]:
                 await MemberProgram.RunAsync(settings);
                 return 0;
+            case ["fatal-handler", var processor, var configFile, var name]:
+                await FatalHandlerProgram.RunAsync(processor, configFile, name);
+                return 0;
             case ["long", var directory, var first, var clusters, var length]
                 when IsEmpty(directory) && int.TryParse(first, out var seed)
                 && int.TryParse(clusters, out var clusterCount) && clusterCount > 0 && int.TryParse(length, out var count) && count > 0:

@@ -10,8 +10,9 @@ internal static class Eventually
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(2);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
-    public static Task HoldsAsync(string what, Func<Task<bool>> condition, Func<string>? describe = null, TimeSpan? within = null) =>
-        GetAsync(what, async () => await condition() ? new object() : null, describe, within);
+    public static Task HoldsAsync(
+        string what, Func<Task<bool>> condition, Func<string>? describe = null, TimeSpan? within = null, TimeSpan? pause = null) =>
+        GetAsync(what, async () => await condition() ? new object() : null, describe, within, pause: pause);
 
     public static Task HoldsAsync(string what, Func<bool> condition, Func<string>? describe = null) =>
         HoldsAsync(what, () => Task.FromResult(condition()), describe);
@@ -29,10 +30,11 @@ internal static class Eventually
 
     /// <summary>Also waits through the refusals that match the regular expression <paramref name="alsoWhile"/>.</summary>
     public static async Task<T> GetAsync<T>(
-        string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null, string? alsoWhile = null)
+        string what, Func<Task<T?>> attempt, Func<string>? describe = null, TimeSpan? within = null, string? alsoWhile = null,
+        TimeSpan? pause = null)
         where T : class
     {
-        using var timer = new PeriodicTimer(Pause);
+        using var timer = new PeriodicTimer(pause ?? Pause);
         using var deadline = new CancellationTokenSource(within ?? Timeout);
         var lastError = "";
         while (true)

@@ -38,12 +38,18 @@ internal sealed record Release(string Commit, string Command, int Level)
     }
 
     /// <summary>Builds the command-line program of this release, and returns its library. The build is kept in <c>artifacts</c>.</summary>
-    public Task<string> BuildAsync() => s_builds.GetOrAdd(Commit, _ => new(BuildIfMissingAsync)).Value;
+    public Task<string> BuildAsync() => BuildOnceAsync("src/ActorQuorum.Cli", Command, Commit);
 
-    private async Task<string> BuildIfMissingAsync()
+    /// <summary>Builds a sample with the libraries of this release, and returns its library.</summary>
+    public Task<string> BuildSampleAsync(string name) => BuildOnceAsync($"samples/{name}", name, $"{Commit}-{name}");
+
+    private Task<string> BuildOnceAsync(string project, string program, string folder) =>
+        s_builds.GetOrAdd(folder, _ => new(() => BuildIfMissingAsync(project, program, folder))).Value;
+
+    private async Task<string> BuildIfMissingAsync(string project, string program, string folder)
     {
-        var output = Path.Combine(Repository.Root, "artifacts", "releases", Commit);
-        var library = Path.Combine(output, $"{Command}.dll");
+        var output = Path.Combine(Repository.Root, "artifacts", "releases", folder);
+        var library = Path.Combine(output, $"{program}.dll");
         if (File.Exists(library)) return library;
 
         // Outside the repository, because today's build settings would apply to the old projects.
@@ -55,7 +61,7 @@ internal sealed record Release(string Commit, string Command, int Level)
             // A security advisory about one of its packages must not keep an old release from building. Only the
             // program is needed, so the build skips analyzers, documentation and symbols.
             await using var build = CliProcess.StartProgram(
-                "dotnet", "build", Path.Combine(source.FullName, "src", "ActorQuorum.Cli"), "-c", "Release", "-o", $"{output}.tmp",
+                "dotnet", "build", Path.Combine(source.FullName, project), "-c", "Release", "-o", $"{output}.tmp",
                 "-nodeReuse:false", "-m:1", "-p:RunAnalyzers=false", "-p:NuGetAudit=false", "-p:TreatWarningsAsErrors=false",
                 "-p:EnforceCodeStyleInBuild=false", "-p:GenerateDocumentationFile=false", "-p:ProduceReferenceAssembly=false",
                 "-p:DebugType=none", "-p:DebugSymbols=false", "-p:EmbedAllSources=false", "-p:EmbedUntrackedSources=false");

@@ -15,7 +15,7 @@ public sealed partial class QuorumBuilder
     internal bool StopsHostOnFailure { get; private set; }
 
     /// <summary>Replaces the clock, the files and the disk threads. Only tests set it.</summary>
-    internal (TimeProvider Time, IFileSystem Files, Func<IDiskThread> StartDisk)? Machine { get; set; }
+    internal (TimeProvider Time, IFileSystem Files, Func<IDiskThread>? StartDisk)? Machine { get; set; }
 
     /// <summary>
     /// Adds a processor, which executes your own commands. Add it on every member before you send commands to it

@@ -1,0 +1,46 @@
+using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+
+namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;
+
+/// <summary>The files for TLS between members, changed under a running node.</summary>
+internal static class TlsFiles
+{
+    public static async Task InstallShortCertificateAsync(Trial trial)
+    {
+        await StartAsync(trial);
+        await IssueAsync(trial, days: 5);
+        await trial.SeeAsync(trial.N1);
+        await IssueAsync(trial, days: 365);
+    }
+
+    public static async Task TruncateKeyAsync(Trial trial)
+    {
+        await StartAsync(trial);
+        var path = trial.GetPath("n1.key");
+        var key = await File.ReadAllTextAsync(path);
+        await File.WriteAllTextAsync(path, key[..50]);
+        await trial.SeeAsync(trial.N1);
+        await File.WriteAllTextAsync(path, key);
+    }
+
+    private static async Task StartAsync(Trial trial)
+    {
+        trial.Create(1);
+        await IssueAsync(trial, days: 365);
+        await File.AppendAllTextAsync(trial.N1.Member.ConfigFile, $$"""
+            akka.remote.socket.tls {
+              enabled = on
+              certificate { path = "{{trial.GetPath("n1.crt")}}", key = "{{trial.GetPath("n1.key")}}" }
+              authority.path = "{{trial.GetPath("ca.crt")}}"
+            }
+            """);
+        await trial.StartAsync();
+    }
+
+    private static async Task IssueAsync(Trial trial, int days)
+    {
+        File.Delete(trial.GetPath("n1.crt"));
+        await CliProcess.SucceedAsync("certs", "n1=127.0.0.1", "--dir", trial.GetPath(""), "--days", $"{days}");
+    }
+}
