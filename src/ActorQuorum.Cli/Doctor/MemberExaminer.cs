@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
+using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Cli.Doctor;
 
@@ -30,6 +31,14 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
         }
     }
 
+    /// <summary>Whether an endpoint belongs to another cluster, or was removed from this one and still runs.</summary>
+    private static bool IsOutsider(StatusResponse status, MemberListResponse list)
+    {
+        if (status.Header.ClusterId != list.Header.ClusterId) return true;
+        var isListed = list.Members.Any(member => member.ID == status.Header.MemberId);
+        return !isListed && status.Problems.Any(problem => problem.Kind == ProblemKind.Removed.ToName());
+    }
+
     private async Task<MemberListResponse?> ListMembersAsync(Contact[] given)
     {
         // A member without a leader may have an old list.
@@ -52,7 +61,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     private async Task<Contact[]> ContactMembersAsync(MemberListResponse list, Contact[] given, List<Endpoint> opened)
     {
         var members = await Task.WhenAll(list.Members.OrderBy(member => member.Name, StringComparer.Ordinal).Select(FindAsync));
-        return [.. members, .. given.Where(contact => contact.Status is { } status && status.Header.ClusterId != list.Header.ClusterId)];
+        return [.. members, .. given.Where(contact => contact.Status is { } status && IsOutsider(status, list))];
 
         async Task<Contact> FindAsync(Member member)
         {
