@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Processes;
 
 namespace ActorQuorum.Chaos.Pressure;
 
