@@ -104,19 +104,9 @@ internal sealed class ImportCheck(ChainReader reader)
     /// <summary>A file with only the later events does not name their predecessor, so it is trusted.</summary>
     private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
     {
-        var stored = id.Place.Record;
         var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;
         if (writer == 0) return id.Record is null;
-        if (stored.DeletedTo < stored.Head)
-        {
-            if (!await reader.HasAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext()) return false;
-
-            // A tool may have deleted the event meanwhile, which leaves no mark.
-            stored = (await reader.FindAsync(id.Place.Id, cancellationToken).AnyContext()).Record;
-            if (stored.DeletedTo < id.Head) return true;
-        }
-
-        return writer == stored.DeletedWriter || writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 };
+        return await reader.ConfirmsAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext();
     }
 
     private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp

@@ -161,7 +161,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             var name = KeyName.Of(persistenceId);
             var place = await CheckAsync().AnyContext();
             var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, place.Record.DeletedTo)
-                && await _reader.HasAsync(place, basis, cancellationToken).AnyContext();
+                && await _reader.ConfirmsAsync(place, basis, cancellationToken).AnyContext();
             var same = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
             var stored = await snapshots.Router.RunAsync(
                 view => snapshots.ListLightAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();

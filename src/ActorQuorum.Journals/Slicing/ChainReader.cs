@@ -122,6 +122,22 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         return !latest.IsErasing && wanted.IsIn(latest) != false;
     }
 
+    /// <summary>Unlike <see cref="HasAsync"/>, it needs a proof. A tool deletes events without leaving the mark of the last one.</summary>
+    public async Task<bool> ConfirmsAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
+    {
+        var stored = place.Record;
+        if (stored.DeletedTo < wanted.SequenceNr)
+        {
+            if (!await HasAsync(place, wanted, cancellationToken).AnyContext()) return false;
+            stored = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
+            if (stored.DeletedTo < wanted.SequenceNr) return true;
+        }
+
+        // Earlier releases have stored no marks at all.
+        return stored.DeletedTo == wanted.SequenceNr
+            && (wanted.Writer == stored.DeletedWriter || wanted.Writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 });
+    }
+
     /// <summary>Returns the offset of an event within its cluster, or null if it is deleted or damaged.</summary>
     public async Task<long?> FindOffsetAsync(IdPlace place, long sequenceNr) =>
         await FindChainAsync(place, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Stretches: [var only] }

@@ -37,8 +37,13 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
     {
         if (Cause is not { } cause) return;
         var isGo = IsGoClient(call);
-        if (isGo ? call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) : !CallAccess.IsDataCall(call.Method))
-            return;
+        if (call.Method == "/etcdserverpb.Maintenance/Snapshot")
+        {
+            var reason = $"actorquorum: {cause.Description} Its data may be old, so save the backup from another member.";
+            throw new Status(StatusCode.Unavailable, reason).ToException();
+        }
+
+        if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
 
         // Otherwise the Go client would make a handshake for every third call.
         call.CloseConnection(after: isGo ? s_period : TimeSpan.Zero);
@@ -78,6 +83,12 @@ internal sealed class WithdrawalGate(IQuorumNode node, TimeProvider time) : IDis
 
     private static bool IsGoClient(ClientCall call) =>
         call.GetHeader("user-agent").ToString().Contains("grpc-go/", StringComparison.Ordinal);
+
+    /// <summary>Logins and calls about members need a node that keeps up. Maintenance calls are meant for this one.</summary>
+    private bool NeedsOtherMember(ClientCall call) =>
+        !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.Problems.All.Any(
+            problem => problem.Kind is ProblemKind.Removed or ProblemKind.CannotCatchUp or ProblemKind.ApplyingBehind
+                or ProblemKind.DiskHung or ProblemKind.OutdatedDirectory);
 
     private void StartTimer()
     {

@@ -78,6 +78,22 @@ public sealed class CertificateProblemTests : IDisposable
     }
 
     [Fact]
+    public async Task A_start_with_only_a_list_of_another_authority_admits_nobody_until_the_right_one_is_back()
+    {
+        using var member = _authority.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
+        WriteList(_namesake);
+        Open();
+        _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("may be revoked");
+
+        foreach (var signer in new[] { _authority, _namesake })
+        {
+            WriteList(signer);
+            await CheckAsync();
+            _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull();
+        }
+    }
+
+    [Fact]
     public async Task A_revocation_closes_only_its_connections_even_beside_a_broken_certificate()
     {
         using var revoked = _authority.IssueForUser("revoked", s_start, s_start.AddDays(50));

@@ -68,8 +68,11 @@ internal static class HealthCommand
         }
         else
         {
-            foreach (var (address, problem) in results.Select(result => (result.Address, result.Answer.Failure)))
-                Console.WriteLine(problem is null ? $"{address} is {state}" : $"{address} is not {state}: {problem}");
+            foreach (var (address, answer) in results)
+            {
+                var failure = answer.Failure == answer.Refusal ? "refuses writes" : $"is not {state}";
+                Console.WriteLine(answer.Failure is null ? $"{address} is {state}" : $"{address} {failure}: {answer.Failure}");
+            }
         }
 
         // Members repeat each other's problems.

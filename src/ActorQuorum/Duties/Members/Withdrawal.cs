@@ -14,6 +14,8 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     /// <summary>If all members have the same trouble, they have measured and reported it by then.</summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
 
+    private const int MaxDoublings = 5;
+
     private readonly Replica _node = context.Node;
     private TimeSpan? _unfitSince;
     private TimeSpan? _crampedSince;
@@ -22,6 +24,7 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
 
     public void Tick()
     {
+        if (!context.IsLeading) _attempts = 0;
         var problems = _node.View.Problems;
         var cause = problems.Unfitness;
         _unfitSince = cause is null ? null : _unfitSince ?? context.Now;
@@ -52,13 +55,13 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     private bool HasRoom(MemberId member) =>
         member != _node.Self && _node.IsFit(member) && !_node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskNearlyFull);
 
-    /// <summary>A leader accepts no write during an attempt, so there is a pause after each.</summary>
+    /// <summary>A leader accepts no write during an attempt, so the pause doubles after each.</summary>
     private void HandOver(Func<MemberId, bool> isBetter)
     {
         if (!context.IsLeading || context.Now < _nextHandOver) return;
         var successors = _node.GetVoters().Where(isBetter).ToList();
         if (successors.Count == 0) return;
-        _nextHandOver = context.Now + (3 * _node.Options.Election.Timeout);
+        _nextHandOver = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * _node.Options.Election.Timeout);
         context.Tell(new HandOver(successors[_attempts++ % successors.Count]));
     }
 }

@@ -8,8 +8,9 @@ namespace ActorQuorum.Platform.Certificates;
 internal sealed class LoadedTls
 {
     private readonly PortTlsSettings _settings;
+    private readonly RevokedCertificates? _lists;
 
-    /// <summary>The last file without a foreign list. It stays in force, so that a wrong file readmits nobody.</summary>
+    /// <summary>The file from before a foreign list. It stays in force, so that a wrong file readmits nobody.</summary>
     private readonly RevokedCertificates? _trustedLists;
 
     public LoadedTls(
@@ -17,12 +18,13 @@ internal sealed class LoadedTls
         RevokedCertificates? lists, LoadedTls? previous)
     {
         _settings = settings;
+        _lists = lists;
         Certificate = certificate;
         Authorities = authorities;
         var foreignIssuer = lists?.FindForeignIssuer([.. authorities, .. certificate.IntermediateCertificates]);
-        _trustedLists = foreignIssuer is null ? lists : previous?._trustedLists;
+        _trustedLists = foreignIssuer is null ? lists : previous?._trustedLists ?? previous?._lists;
         var inForce = new[] { lists, _trustedLists }.OfType<RevokedCertificates>().Distinct();
-        Rules = new(settings.Section, [.. inForce], settings.CommonNames, settings.HostNames);
+        Rules = new(settings.Section, [.. inForce], settings.CommonNames, settings.HostNames) { NeedsOwnList = foreignIssuer is not null };
         Ends = [.. ListEnds()];
         Faults = [.. FindFaults(foreignIssuer)];
     }

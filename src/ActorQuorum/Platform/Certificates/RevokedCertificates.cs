@@ -50,6 +50,14 @@ internal sealed class RevokedCertificates
     public string? FindForeignIssuer(IReadOnlyList<X509Certificate2> authorities) =>
         _lists.Find(list => !authorities.Any(authority => IsFrom(list, authority)))?.Issuer;
 
+    /// <summary>Whether the issuer of a certificate has made one of the lists.</summary>
+    public bool Covers(ChainLink link)
+    {
+        if (link.IssuerBytes is null) return false;
+        using var issuer = X509CertificateLoader.LoadCertificate(link.IssuerBytes);
+        return _lists.Exists(list => IsFrom(list, issuer));
+    }
+
     private static bool IsFrom(RevocationList list, X509Certificate2 authority) =>
         s_verifiableAlgorithms.Contains(list.Algorithm) ? IsSignedBy(list, authority) : list.Issuer == authority.SubjectName.Name;
 

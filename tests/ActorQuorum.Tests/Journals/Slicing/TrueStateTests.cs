@@ -123,6 +123,21 @@ public sealed class TrueStateTests : ActorsRig
     }
 
     [Fact]
+    public async Task An_import_stores_no_snapshot_of_another_life_whose_events_a_tool_has_deleted()
+    {
+        await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: 0);
+        var tool = Connect();
+        var items = await new JournalExport(tool.Journal, tool.Snapshots).ReadIdAsync(Id, default).ToListAsync();
+        await tool.EraseAsync(Id, default);
+        await PersistAsync(7, 8, 9);
+        await new IdDeleter(tool.Journal, Id, actor: null).DeleteAsync(2, mayExceed: null, default);
+
+        await new JournalImport(tool.Journal, tool.Snapshots, () => items).RunAsync(default);
+
+        (await RecoverAsync()).ShouldBe([9]);
+    }
+
+    [Fact]
     public async Task A_restore_that_loses_a_snapshot_under_its_own_prefix_fails_the_recovery()
     {
         Keys = [TestEvents.Keys, new("snapshots")];
