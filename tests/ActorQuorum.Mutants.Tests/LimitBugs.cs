@@ -17,7 +17,7 @@ public sealed class LimitBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("outdated values keep a snapshot from fitting",
             new Edit(Node + "Actors/Snapshots/TransferRoom.cs", "!incoming.MayDiscard ||", "incoming.MayDiscard ||")),
         Bug("limit of a member forgotten while it is down",
-            new Edit(Node + "Duties/Alarms/DiskLimits.cs", "isSilent ? report.HighestBytes :", "isSilent ? (long?)null :")),
+            new Edit(Node + "Duties/Alarms/DiskLimits.cs", "? report.HighestBytes :", "? (long?)null :")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

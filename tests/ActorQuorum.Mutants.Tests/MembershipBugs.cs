@@ -61,10 +61,11 @@ public sealed class MembershipBugs(ITestOutputHelper output) : KnownBugs(output)
 
             // The bug requires the leader's disk to be faster than a follower's.
             with { Faults = ["Loss", "SlowDisk", "HandOver"] },
-        Bug("pending promotion never times out", new Edit(Promotion, "if (_now - since < member.Timeout) continue;", "continue;")),
+        Bug("pending promotion never times out",
+            new Edit(Promotion, "if (isForever || _now - since < member.Timeout) continue;", "continue;")),
         Bug("new member promoted before it has caught up",
             new Edit(Promotion,
-                "if (member.IsPending && member.Session == session && !IsCaughtUp(member.Id))",
+                "if (IsIncluded(member) && !IsCaughtUp(member.Id))",
                 "if (member.Incarnation == ulong.MaxValue)")),
         Bug("leader elected during joint consensus does not finish the change",
             new Edit(Changes, "if (latest.IsJoint) {", "if (latest.IsJoint && _log.TermAt(_memberships.LatestIndex) == Term) {")),

@@ -22,6 +22,9 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
 
     public IReadOnlyList<MemberProblem> Problems => node.Status.Problems;
 
+    /// <summary>The alarm is an entry of the log, for which a majority may have no room.</summary>
+    private bool LacksSpace => Problems.Any(problem => problem.Is(ProblemKind.NoSpace));
+
     /// <summary>
     /// etcd's health check: no alarm is active, the node is not in trouble, it has a leader, and a linearizable read succeeds. With
     /// <paramref name="isSerializable"/>, only the node itself is checked. Supervisors use that form as a liveness probe, so it ignores
@@ -36,6 +39,7 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
             : node.Status.Trouble is not MemberTrouble.None and var trouble ? $"MEMBER {trouble}"
             : !isSerializable && drain.Begun.IsCompleted ? "STOPPING"
             : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
+            : !isSerializable && LacksSpace && !excludedAlarms.Contains("NOSPACE") ? "ALARM NOSPACE"
             : !isSerializable && FindFailure(excludedAlarms) is { } failure ? failure
             : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, cancellationToken) is { } error
                 ? $"RANGE ERROR:{error}"

@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
+using ActorQuorum.Node;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Auth;
@@ -158,14 +159,19 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     private async Task<AuthenticateResponse> LogInAsync(AuthenticateRequest request, ServerCallContext context)
     {
-        // Without a leader, use the local state, so that operators can still log in and repair the cluster. The exception is a node
-        // that is still replaying its log, because it has not loaded the users yet.
+        // Without a leader, or after a withdrawal, use the local state, so that operators can still log in and repair the cluster.
+        // The exception is a node that is still replaying its log, because it has not loaded the users yet.
         var knowsUsers = access.State != AuthState.Locked;
-        var (auth, header) = node.Status.Leader.IsNone && knowsUsers ? (access.State, node.Header()) : await ReadAsync(context);
+        var hasWithdrawn = IServedNode.Of(node)?.View?.Withdrawal is not null && access.State.IsEnabled;
+        var isLocal = (node.Status.Leader.IsNone || hasWithdrawn) && knowsUsers;
+        var (auth, header) = isLocal ? (access.State, node.Header()) : await ReadAsync(context);
         if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();
 
         var user = auth.Users.GetValueOrDefault(request.Name);
         var isCorrect = await passwords.RunAsync(() => _verified.Matches(user, request.Password), context.CancellationToken);
+
+        // Another member may know a newer password.
+        if (hasWithdrawn && !isCorrect) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
         return isCorrect && user is not null
             ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }
             : throw AuthRefusal.LoginFailed.ToException();

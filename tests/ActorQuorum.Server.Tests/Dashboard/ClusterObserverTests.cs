@@ -1,12 +1,9 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
-using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;
-using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 

@@ -4,7 +4,6 @@ using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Dashboard.Wire;
-using ActorQuorum.StateMachine;
 
 namespace ActorQuorum.Server.Tests.Dashboard;
 

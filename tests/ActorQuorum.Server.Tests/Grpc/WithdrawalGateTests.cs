@@ -59,6 +59,24 @@ public sealed class WithdrawalGateTests
             new() { Name = name, Lease = await store.Leases.GrantAsync(TimeSpan.FromMinutes(10), id: lease) };
     }
 
+    [Fact]
+    public async Task An_operator_logs_in_without_a_read_and_a_wrong_password_is_no_final_answer()
+    {
+        const string Auth = "/etcdserverpb.Auth/";
+        await using var rig = await ServerRig.OpenAsync();
+        await rig.Client.CallAsync(Auth + "UserAdd", new AuthUserAddRequest { Name = "root", Password = "right" });
+        await rig.Client.CallAsync(Auth + "UserGrantRole", new AuthUserGrantRoleRequest { User = "root", Role = "root" });
+        await rig.Client.CallAsync(Auth + "AuthEnable", new AuthEnableRequest());
+        Withdraw(rig);
+        rig.Node.BlocksRequests = true;
+
+        (await LogInAsync("right")).Code.ShouldBe(0);
+        (await LogInAsync("newer")).Code.ShouldBe(14);
+
+        Task<WireReply> LogInAsync(string password) =>
+            rig.Client.CallAsync(Auth + "Authenticate", new AuthenticateRequest { Name = "root", Password = password }).InTime();
+    }
+
     private static ProblemBoard Withdraw(ServerRig rig)
     {
         var status = rig.Node.Status;

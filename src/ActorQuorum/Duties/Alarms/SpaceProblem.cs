@@ -1,4 +1,5 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
@@ -18,9 +19,14 @@ internal static class SpaceProblem
         var problem = own is { } shortage ? Describe(shortage, context.Node.Name)
             : context.IsLeading ? FindAtLeader(context, fullMember)
             : null;
+        if (own is not null && !HasRoomForDeletes(context.Node.View))
+            problem = problem! with { Remedy = "Remove other files from that disk, or enlarge it. Start any member that is down." };
         if (problem is null) context.Node.View.Problems.Clear(ProblemKind.NoSpace);
         else context.Node.View.Problems.Set(problem);
     }
+
+    private static bool HasRoomForDeletes(ReplicaView view) =>
+        view.DiskSpace != DiskSpace.VeryLow && view.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
     private static NodeProblem Describe(Shortage shortage, string member) => shortage switch
     {

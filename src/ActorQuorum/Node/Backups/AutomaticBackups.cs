@@ -129,7 +129,7 @@ internal sealed class AutomaticBackups
 
     private FolderState Look(DatedBackup last)
     {
-        var all = _folder.List();
+        var all = _folder.List().FindAll(backup => new FileInfo(backup.Path) is { Exists: true, Length: > 0 });
         var hasLast = last.IsMovedByCommand || all.Exists(backup => backup.Path == last.File.Path);
         return new(hasLast ? last : FindNewest(all, last.File.Incarnation)) { LostData = _owners.FindLostData(all, last.File) };
     }
