@@ -18,7 +18,7 @@ public sealed class NoQuorumTests(Browser browser)
         await cluster.StopAsync("n2");
         var overview = await browser.OpenAsync(cluster.GetPageUrl("n1"));
         await ClusterPageTests.WaitForHeadingAsync(overview, "No quorum");
-        await overview.GetByText("n2 cannot be reached.").WaitForAsync();
+        await overview.GetByText("n1 has no connection to n2").WaitForAsync();
         await overview.GetByText("Changes need a quorum with a leader.").WaitForAsync();
         (await overview.Locator("main button:enabled").AllInnerTextsAsync()).ShouldBe(["Save a snapshot"]);
         var advice = await overview.Locator(".health").InnerTextAsync();

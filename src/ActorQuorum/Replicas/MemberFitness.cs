@@ -24,9 +24,12 @@ internal static class MemberFitness
     /// <summary>Whether a member's disk is full, and the cluster goes on without it. It then counts as down.</summary>
     public static bool IsFullAndSpare(this Replica node, MemberId member)
     {
-        var isFull = member == node.Self
-            ? node.View.DiskSpace != DiskSpace.Enough
-            : node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskFull);
+        if (member == node.Self && node.View.DiskSpace == DiskSpace.Enough) return false;
+
+        // A member's own garbage is soon freed if the writers pause. So that counts only once the member has withdrawn.
+        var kinds = node.View.Problems.KindsOf(member);
+        var isFull = (member == node.Self && node.Disk is { IsShared: true })
+            || (kinds.Contains(ProblemKind.DiskFull) && kinds.Contains(ProblemKind.Withdrawn));
         return isFull && (!node.GetVoters().Contains(member) || node.HasFitQuorumWithout(member));
     }
 }

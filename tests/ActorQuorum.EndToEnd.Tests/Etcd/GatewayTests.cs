@@ -233,6 +233,7 @@ public sealed partial class GatewayTests : IAsyncLifetime, IAsyncDisposable
             json.Remove("memoryQuota");
             json.Remove("valueFilesSize");
             json.Remove("dataDirectory");
+            json.Remove("spareVoters");
             if (json.Remove("supportedFeatureLevel")) json.Remove("featureLevel");
             text = json.ToJsonString();
         }

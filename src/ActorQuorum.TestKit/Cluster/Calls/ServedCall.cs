@@ -32,6 +32,11 @@ internal sealed class ServedCall(Metadata headers, Action<byte[]> answer, Cancel
         : header.IsBinary ? Convert.ToBase64String(header.ValueBytes)
         : header.Value;
 
+    /// <summary>Tells the client to use a new connection for its next calls.</summary>
+    public required Action GoAway { get; init; }
+
+    public override void CloseConnection(TimeSpan after) => GoAway();
+
     public override void KeepUntilEnd(IDisposable resource) => _resources.Add(resource);
 
     public override IDisposable? ExemptBuffers(long sizeBytes) => null;

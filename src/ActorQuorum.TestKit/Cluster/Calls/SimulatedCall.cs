@@ -51,7 +51,7 @@ internal sealed class SimulatedCall
         _heardAt = Now;
         var down = new Line(_link, server.Node, _process);
         _up = new(_link, server.Node, server.Process);
-        _served = new(headers, answer => down.Send(() => Receive(answer)), _reset.Token);
+        _served = new(headers, answer => down.Send(() => Receive(answer)), _reset.Token) { GoAway = () => down.Send(onBroken) };
         _up.Send(() => server.Serve(method, _served, (status, trailers) => down.Send(() => Receive(status, trailers))));
         _early.ForEach(Send);
         CheckConnection(server, onBroken);

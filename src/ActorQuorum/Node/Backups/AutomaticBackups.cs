@@ -270,7 +270,7 @@ internal sealed class AutomaticBackups
 
     private NodeProblem DescribeLostData(StoredBackup earlier) => new(
         ProblemKind.BackupsOfOtherData, $"The cluster of {_options.Name} began empty, but {earlier.Path} has the data of an earlier one.",
-        "If the data was lost, restore that file with `aq snapshot restore`. "
+        "If the data was lost, restore that file with `aq snapshot restore`, or an older one if a drill has made it. "
         + "Otherwise move it and all older backups out of backup.directory.");
 
     /// <param name="File">The backup.</param>

@@ -68,6 +68,9 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
     /// <summary>Whether less than twice the reserve was free at the last measurement.</summary>
     public bool IsNearReserve => FreeBytes - KeptBytes < 2 * reserveBytes;
 
+    /// <summary>Whether other files took more than half of the reserve at the last measurement.</summary>
+    public bool IsShared { get; private set; }
+
     /// <summary>Whether garbage takes space that is meant for a copy of the log.</summary>
     public bool IsCrowded => FreeBytes - KeptBytes - LogBytes < 2 * reserveBytes;
 
@@ -172,6 +175,7 @@ internal sealed class DiskGauge(IFileSystem files, string directory, long reserv
         _storeBytes = use.StoreBytes;
         UpdateCapacity(Math.Min(freeBytes, UnlimitedBytes) + use.OwnBytes + TransferBytes, _measuredAt.Value);
         UpdateSize(files.GetSizeBytes(directory));
+        IsShared = _sizeBytes - freeBytes - use.OwnBytes - TransferBytes > reserveBytes / 2;
         Volatile.Write(ref _reclaimBytes, Math.Min(use.FileBytes, _capacityBytes / ShareDivisor));
         Volatile.Write(ref _freeBytes, Math.Max(0, freeBytes));
         _isOutdated = false;
