@@ -22,7 +22,7 @@ public sealed class SharedDiskTests
     [InlineData(40)]
     public void A_leader_hands_over_and_keeps_running(int count)
     {
-        _leader.Disk.CapacityBytes = _leader.Disk.UsedBytes + LeftBytes;
+        _cluster.FillDisk(_leader, LeftBytes);
 
         var last = PutMoreThanIsLeft(count)[^1];
 
@@ -36,7 +36,7 @@ public sealed class SharedDiskTests
     public void A_follower_falls_behind_and_keeps_running()
     {
         var follower = _cluster.Nodes.First(node => node != _leader);
-        follower.Disk.CapacityBytes = follower.Disk.UsedBytes + LeftBytes;
+        _cluster.FillDisk(follower, LeftBytes);
 
         PutMoreThanIsLeft(count: 1)[0].Error.ShouldBeNull();
 
