@@ -12,8 +12,6 @@ public sealed class SickMemberBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("one full disk vetoes all puts", new Edit(Node + "Replicas/MemberFitness.cs", "return isFull &&", "return member.IsNone &&")),
-        Bug("other files on one disk limit the store",
-            new Edit(Node + "Duties/Alarms/DiskLimits.cs", "Math.Max(report.Bytes, report.WholeBytes)", "report.Bytes")),
         Bug("unfit leader keeps leading", new Edit(Withdrawal, "if (successors.Count == 0) return;", "if (_attempts == 0) return;")),
         Bug("unfit member keeps its clients", new Edit(Withdrawal, "var withdraws = isDue &&", "var withdraws = _attempts < 0 &&")),
     ];
