@@ -116,6 +116,10 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             : isLimitReached ? _limits.DescribeReached()
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
+
+        // The node's own upkeep can take the last room for a moment.
+        if (disk == DiskSpace.VeryLow && _node.Disk is { IsShared: false } && !RequestCost.NeedsSpace(request.Payload))
+            return new(QuorumError.NoSpace, reason, CanWait: true);
         return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
