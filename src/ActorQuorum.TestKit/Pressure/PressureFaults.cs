@@ -23,10 +23,10 @@ internal sealed class PressureFaults(PressureContext context)
 
     private bool _hasEnded;
 
-    /// <summary>When a member was last down, damaged or behind a slow link, or another program used its disk.</summary>
+    /// <summary>When a member was last down, damaged or behind a slow link, or another program used several disks.</summary>
     public TimeSpan? DisturbedAt { get; private set; }
 
-    /// <summary>When a disk that another program uses last had less than a quarter of the reserve free.</summary>
+    /// <summary>When a disk last had less than a quarter of the reserve free, while no majority was healthy.</summary>
     public TimeSpan? SqueezedAt { get; private set; }
 
     /// <summary>When two members were last down or squeezed, and one of them was down.</summary>
@@ -84,8 +84,9 @@ internal sealed class PressureFaults(PressureContext context)
         var down = _cluster.Nodes.Count(node => !node.IsRunning);
         var squeezed = _sharing.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
         var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasDamaged;
-        if (down > 0 || isVictimWeak || _sharing.Count > 0) DisturbedAt = context.Now;
-        if (_sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) SqueezedAt = context.Now;
+        if (down > 0 || isVictimWeak || _sharing.Count > 1) DisturbedAt = context.Now;
+        var sick = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
+        if (sick > 1 && _sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) SqueezedAt = context.Now;
         if (down > 0 && down + squeezed > 1) LackedMajorityAt = context.Now;
     }
 
