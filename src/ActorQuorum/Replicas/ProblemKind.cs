@@ -149,7 +149,7 @@ internal enum Severity
     NotReady,
 }
 
-/// <summary>What each kind of problem means. Everything that shows problems, or acts on them, asks here.</summary>
+/// <summary>Defines the severity and the effects of each kind of problem.</summary>
 internal static class ProblemKinds
 {
     private static readonly Dictionary<string, ProblemKind> s_byName = Enum.GetValues<ProblemKind>().ToDictionary(ToName);

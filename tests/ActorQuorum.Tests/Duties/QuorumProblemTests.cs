@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.Duties;
 
-/// <summary>What a member reports about its cluster, and when it withdraws.</summary>
+/// <summary>Tests a member's reports about its cluster, and its withdrawal.</summary>
 public sealed class QuorumProblemTests
 {
     private readonly SimulatedCluster _cluster = new(3, seed: 1);
