@@ -16,7 +16,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// <summary>
 /// Raises and clears the NOSPACE alarm. A member that is low on space reports this once a second, and the leader refuses commands that
 /// consume space while the reports keep arriving. A stopped member's alarm therefore clears quickly, and a healthy cluster sends nothing.
-/// A full disk is no shortage while a majority has room: its member withdraws instead.
+/// If other files fill a disk while a majority has room, that member withdraws, and reports no shortage.
 /// </summary>
 internal sealed class SpaceAlarms(DutyContext context) : IDuty
 {
