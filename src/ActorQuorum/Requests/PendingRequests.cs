@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Operations;
 
@@ -225,6 +226,18 @@ internal sealed class PendingRequests(Replica node)
                     ? $"{start.Description} The command may or may not take effect: read the data before you retry."
                     : start.ToString();
             Fail(request, error, message);
+        }
+    }
+
+    /// <summary>Ends the requests that wait until this node has applied more, so that their callers can ask another member.</summary>
+    public void FailUnapplied(string reason)
+    {
+        foreach (var request in All())
+        {
+            if (request.Stage == RequestStage.Waiting) continue;
+            if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable }) Fail(request, QuorumError.NoLeader, reason);
+            else if (request.Kind == RequestKind.Command)
+                Fail(request, QuorumError.OutcomeUnknown, $"The command may or may not take effect. {reason}");
         }
     }
 

@@ -40,6 +40,10 @@ public sealed class PressureRunTests
 
     [Fact]
     [Trait("Length", "long")]
+    public void A_call_that_waits_on_a_full_leader_moves_to_its_successor() => Run(841039, LoadKind.Fill, Hardship.SharedDisk);
+
+    [Fact]
+    [Trait("Length", "long")]
     public void The_nodes_allow_the_wide_transactions_of_a_shape() =>
         Run(1798729621005, LoadKind.Churn).Shape.PutsPerRequest.ShouldBeGreaterThan(LoadShape.UsualTxnOperations);
 

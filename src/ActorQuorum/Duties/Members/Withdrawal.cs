@@ -45,11 +45,10 @@ internal sealed class Withdrawal(DutyContext context) : IDuty
     /// <summary>A program that embeds this node cannot move. So its writes are refused only if they could not be answered.</summary>
     public Hold? Admit(Request request)
     {
-        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || !_node.IsFullAndSpare(_node.Self)) return null;
-        if (_node.View.Problems.Find(ProblemKind.CannotCatchUp) is not { } problem) return null;
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _node.ExplainWhyStuck() is not { } reason) return null;
 
         // The caller can also be a client whose call was under way, and this error sends it to another member.
-        return new(QuorumError.NoLeader, $"{problem.Description} Ask another member, or free some space on {_node.Name}", CanWait: false);
+        return new(QuorumError.NoLeader, reason, CanWait: false);
     }
 
     private bool HasRoom(MemberId member) =>
