@@ -24,14 +24,14 @@ internal sealed class MutatedCluster
         _optionsType = testKit.GetType(simulation + "Options", throwOnError: true)!;
         var run = mutant switch
         {
-            { FillsStore: true } => "ActorQuorum.TestKit.FullStoreRun",
-            { UnderPressure: true } => "ActorQuorum.TestKit.Pressure.PressureRun",
-            { HasSickMembers: true } => "ActorQuorum.TestKit.Pressure.SickMinorityRun",
-            { HasOperator: true } => "ActorQuorum.TestKit.JournalOperators.JournalOperatorRun",
-            { HasSeveralClusters: true } => "ActorQuorum.TestKit.JournalClusters.JournalClustersRun",
+            { FillsStore: true } => "ActorQuorum.Proofs.FullStoreRun",
+            { UnderPressure: true } => "ActorQuorum.Proofs.Pressure.PressureRun",
+            { HasSickMembers: true } => "ActorQuorum.Proofs.Pressure.SickMinorityRun",
+            { HasOperator: true } => "ActorQuorum.Proofs.JournalOperators.JournalOperatorRun",
+            { HasSeveralClusters: true } => "ActorQuorum.Proofs.JournalClusters.JournalClustersRun",
             _ => simulation + "Run",
         };
-        _runType = testKit.GetType(run, throwOnError: true)!;
+        _runType = testKit.GetType(run) ?? _build.Context.LoadFromAssemblyName(new("ActorQuorum.Proofs")).GetType(run, throwOnError: true)!;
         _mutant = mutant;
     }
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.TestKit.JournalClusters;
-using ActorQuorum.TestKit.JournalOperators;
+using ActorQuorum.Proofs.JournalClusters;
+using ActorQuorum.Proofs.JournalOperators;
 
 namespace ActorQuorum.Cli.Simulations;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Cli.Simulations;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Cli.Simulations;
 

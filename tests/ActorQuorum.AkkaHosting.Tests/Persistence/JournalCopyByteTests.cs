@@ -1,5 +1,5 @@
 using ActorQuorum.AkkaHosting.Persistence.Copying;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

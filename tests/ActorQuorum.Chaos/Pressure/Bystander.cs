@@ -2,7 +2,7 @@ using System.Diagnostics;
 using ActorQuorum.Client;
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Proofs.Pressure;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.TestKit.Pressure;
 
 namespace ActorQuorum.Chaos.Pressure;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 using Grpc.Core;
 
 namespace ActorQuorum.Chaos.Pressure;

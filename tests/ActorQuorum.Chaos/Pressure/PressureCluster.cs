@@ -1,4 +1,4 @@
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Chaos.Pressure;
 

@@ -1,5 +1,5 @@
 using ActorQuorum.Core;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Chaos.Pressure;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using ActorQuorum.Client;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 
 namespace ActorQuorum.Chaos.Pressure;
 

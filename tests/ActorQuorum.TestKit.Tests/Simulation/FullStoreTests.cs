@@ -1,3 +1,4 @@
+using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
@@ -11,6 +12,27 @@ public sealed class FullStoreTests
     [Trait("Length", "long")]
     public void A_member_comes_back_to_a_store_of_the_largest_permitted_size(ulong seed) =>
         Should.NotThrow(() => new FullStoreRun(new SimulationOptions { Seed = seed }).Execute());
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public void Other_files_on_one_followers_disk_do_not_limit_the_store()
+    {
+        var cluster = new SimulatedCluster(3, 1, node => node with { Log = node.Log with { ReserveBytes = 1_000_000 } });
+        foreach (var node in cluster.Nodes) node.Disk.CapacityBytes = 100_000_000;
+        var leader = cluster.RunUntilLeader();
+        cluster.FillDisk(cluster.Nodes.First(node => node != leader), freeBytes: 2_500_000);
+
+        // A disk counts as smaller only after a minute.
+        cluster.RunFor(TimeSpan.FromSeconds(75));
+
+        for (var number = 0; number < 30; number++)
+        {
+            var put = cluster.Put(leader, $"key{number}", new string('v', 100_000));
+            cluster.RunFor(TimeSpan.FromSeconds(0.5));
+            cluster.RunUntil(() => put.IsEnded, "the put has ended", 60);
+            put.Error.ShouldBeNull();
+        }
+    }
 
     [Fact]
     [Trait("Length", "medium")]

@@ -1,5 +1,5 @@
-using ActorQuorum.TestKit.JournalClusters;
-using ActorQuorum.TestKit.JournalOperators;
+using ActorQuorum.Proofs.JournalClusters;
+using ActorQuorum.Proofs.JournalOperators;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 

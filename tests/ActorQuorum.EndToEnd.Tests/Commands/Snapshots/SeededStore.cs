@@ -5,7 +5,7 @@ using ActorQuorum.Cli.Client;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Etcd;
-using ActorQuorum.TestKit.Pressure;
+using ActorQuorum.Proofs.Pressure;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,6 +1,6 @@
+using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.TestKit.JournalOperators;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 

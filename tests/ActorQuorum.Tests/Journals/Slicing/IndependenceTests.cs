@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.JournalOperators;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.Tests.Journals.Slicing;

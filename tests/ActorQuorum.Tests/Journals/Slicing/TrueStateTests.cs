@@ -3,8 +3,8 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.JournalOperators;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 

@@ -1,0 +1,172 @@
+using ActorQuorum.Core;
+using ActorQuorum.Replicas;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+
+namespace ActorQuorum.Proofs;
+
+/// <summary>
+/// A run in which three nodes have small disks of different sizes, and the store is as large as the cluster permits. A member that was
+/// down while the values were replaced must come back with its vote, and so must an empty one. Deletes must free space, and a member must
+/// be able to continue alone. All invariants are checked at every step.
+/// </summary>
+internal sealed class FullStoreRun
+{
+    private const int MinCapacityBytes = 400_000;
+    private const int MinValueBytes = 2000;
+    private const int MaxKeys = 1000;
+    private const double SettleSeconds = 120;
+
+    /// <summary>Longer than it takes a node to notice a smaller disk, and to tell the others.</summary>
+    private static readonly TimeSpan s_noticeTime = TimeSpan.FromSeconds(70);
+
+    private readonly SplitMix64 _random;
+    private readonly List<string> _keys = [];
+    private int _puts;
+
+    public FullStoreRun(SimulationOptions options)
+    {
+        _random = new(options.Seed ^ 0xF011_D15C);
+        long? installBytes = _random.Below(3) == 0 ? 0 : null;
+        Cluster = new(3, options.Seed, node => node with
+        {
+            Election = node.Election with { Heartbeat = TimeSpan.FromMilliseconds(250), Timeout = TimeSpan.FromSeconds(2) },
+            Snapshot = new() { SizeBytes = 16_000, TrailingSizeBytes = 8000, ChunkSizeBytes = 8 << 10, RateBytes = 256 << 10 },
+            Log = node.Log with
+            {
+                SegmentSizeBytes = 8000, ReserveBytes = 24_000, ValueBatchBytes = 2000, CacheSizeBytes = 0, InstallBytes = installBytes,
+            },
+        });
+        Cluster.WriteTraceTo(options.Trace);
+        foreach (var node in Cluster.Nodes) node.ReloadRequested = Reload;
+    }
+
+    public SimulatedCluster Cluster { get; }
+
+    /// <exception cref="GuaranteeViolationException">The cluster violated a guarantee.</exception>
+    public SimulationReport Execute()
+    {
+        try
+        {
+            foreach (var node in Cluster.Nodes) node.Disk.CapacityBytes = MinCapacityBytes + _random.Below(MinCapacityBytes);
+            Cluster.RunFor(s_noticeTime);
+            Fill();
+            var smallest = Cluster.Nodes.MinBy(node => node.Disk.CapacityBytes)!;
+            ComeBack(_random.Below(4) == 0 ? Cluster.Nodes[0] : smallest);
+            ComeBackEmpty(smallest);
+            Replace(every: 5);
+            Converge();
+            ContinueAlone(smallest);
+        }
+        catch (Exception failure) when (failure is TimeoutException or IOException)
+        {
+            throw new GuaranteeViolationException("MemberComesBack", failure.Message);
+        }
+
+        return new(0, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
+    }
+
+    private static void Require(bool condition, string problem)
+    {
+        if (!condition) throw new GuaranteeViolationException("MemberComesBack", problem);
+    }
+
+    /// <summary>Puts new keys until the cluster keeps refusing them. The store must then take half of the smallest disk.</summary>
+    private void Fill()
+    {
+        var wantedBytes = Cluster.Nodes.Min(node => node.Disk.CapacityBytes) / 2;
+        for (var refusals = 0; refusals < 2 || (refusals < 10 && Cluster.Leader?.Actors!.View.State.StoreBytes < wantedBytes);)
+        {
+            var key = $"key{_random.Below(MaxKeys)}-{++_puts}";
+            var value = string.Concat(Enumerable.Repeat(key, (MinValueBytes + (int)_random.Below(MinValueBytes)) / key.Length));
+            var error = Ask(leader => Cluster.Put(leader, key, value));
+            if (error != QuorumError.NoSpace) _keys.Add(key);
+            refusals = error is null ? 0 : refusals + 1;
+            Cluster.RunFor(TimeSpan.FromSeconds(error is null ? 0.05 : 4));
+            Require(_keys.Count < MaxKeys, "the cluster accepts more than its disks can hold");
+        }
+
+        var storeBytes = Cluster.RunUntilLeader().Actors!.View.State.StoreBytes;
+        Require(storeBytes >= wantedBytes, $"the cluster refuses puts at {storeBytes} bytes, which is less than {wantedBytes}");
+    }
+
+    /// <summary>Deletes some keys, compacts, and fills the store again.</summary>
+    private void Replace(int every)
+    {
+        foreach (var key in _keys.Where((_, i) => i % every == 0).ToList())
+        {
+            Require(Ask(leader => Cluster.Delete(leader, key)) is null, "the full store refuses a delete");
+            _keys.Remove(key);
+        }
+
+        Ask(leader => Cluster.Compact(leader, leader.Revision));
+        Cluster.RunFor(TimeSpan.FromSeconds(10));
+        var before = _keys.Count;
+        Fill();
+        Require(_keys.Count > before, "deletes and a compaction have freed no space");
+    }
+
+    private void ComeBack(SimulatedNode node)
+    {
+        var incarnation = node.Incarnation;
+        Cluster.Crash(node);
+        Replace(every: 1 + (int)_random.Below(3));
+        Cluster.Network.SnapshotCutPerThousand = (int)_random.Below(20);
+        Cluster.Restart(node);
+        for (var crashes = _random.Below(3); crashes > 0; crashes--)
+        {
+            Cluster.RunFor(_random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(3)));
+            Cluster.Crash(node, (CrashMode)_random.Below(5));
+            Cluster.Restart(node);
+        }
+
+        Converge();
+        Require(node.Incarnation == incarnation, $"{node.Name} has given up its log and its vote");
+    }
+
+    private void ComeBackEmpty(SimulatedNode node)
+    {
+        var capacityBytes = node.Disk.CapacityBytes;
+        Cluster.Crash(node);
+        Cluster.Wipe(node);
+        node.Disk.CapacityBytes = capacityBytes;
+        Cluster.Restart(node);
+        Converge();
+    }
+
+    private void ContinueAlone(SimulatedNode node)
+    {
+        var content = node.Content;
+        Cluster.Crash(node, CrashMode.KeepAll);
+        var alone = Cluster.MakeSolo(node);
+        Cluster.Restart(alone);
+        Cluster.RunUntil(() => alone.Role == Role.Leader && alone.AppliedIndex == alone.Core.Log.LastIndex, "it leads", SettleSeconds);
+        Require(alone.Content.ToHashSet().SetEquals(content), $"{node.Name} has other keys or values after solo");
+    }
+
+    private void Reload(SimulatedNode node) => Cluster.Simulation.After(TimeSpan.Zero, () =>
+    {
+        Cluster.Crash(node, CrashMode.ProcessOnly);
+        Cluster.Restart(node);
+    });
+
+    private void Converge()
+    {
+        Cluster.RunUntilConverged(SettleSeconds);
+        Cluster.RunUntil(
+            () => Cluster.Nodes.All(node =>
+                node.IsRunning && node.CanVote && node.Actors!.View.Problems.Find(ProblemKind.CannotCatchUp) is null),
+            "every member has caught up, and may vote", SettleSeconds);
+        Cluster.RunUntilValuesAreSound(SettleSeconds);
+        Cluster.RunUntilConverged(SettleSeconds);
+        Require(Cluster.Nodes.Select(node => node.Digest).Distinct().Count() == 1, "the members have different states");
+    }
+
+    private QuorumError? Ask(Func<SimulatedNode, SimulatedRequest> send)
+    {
+        var request = send(Cluster.RunUntilLeader(SettleSeconds));
+        Cluster.RunUntil(() => request.IsEnded, "the request has ended", SettleSeconds);
+        return request.Error;
+    }
+}

@@ -1,0 +1,103 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Requests;
+using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
+using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+
+namespace ActorQuorum.Proofs.JournalClusters;
+
+/// <summary>
+/// Saves a backup of one cluster while the journal grows, and restores it at the end. Until the cluster is accepted, its ids must get an
+/// error with its name. Afterwards an id can have lost its last events, but no recovery may pass over a hole.
+/// </summary>
+internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
+{
+    private readonly int _cluster = (int)clusters.Random.Below(clusters.All.Length);
+    private byte[]? _backup;
+
+    public bool HasBackup => _backup is not null;
+
+    public bool IsDone { get; private set; }
+
+    private string Name => clusters.Names[_cluster];
+
+    public void SaveBackup()
+    {
+        if (clusters.All[_cluster].Leader is not { Actors: { } actors } node) return;
+        actors.Export(new(export => clusters.All[0].Simulation.After(TimeSpan.Zero, () => Read(export)), static (_, _) => { }));
+
+        void Read(SnapshotExport export)
+        {
+            if (node.Actors != actors || !node.IsRunning) return;
+            using var open = export;
+            if (export.Aborted.IsCancellationRequested) return;
+            _backup = new byte[export.SizeBytes];
+            export.Read(0, _backup);
+        }
+    }
+
+    public void Begin()
+    {
+        var cluster = clusters.All[_cluster];
+        foreach (var node in cluster.Nodes.Where(node => node.HasProcess)) cluster.Crash(node);
+        var restored = cluster.RestoreBackup(cluster.Nodes[0], _backup!);
+        restored.Start();
+        clusters.Replace(_cluster, restored);
+        cluster.RunUntil(() => restored.Level == Platform.FeatureLevel.Current && restored.Role == Role.Leader, "the restored node leads");
+        clusters.Start("operator", program => () => IsDone ? Task.CompletedTask : CheckAsync(program));
+    }
+
+    private async Task CheckAsync(JournalProgram program)
+    {
+        var tool = program.CreateRouter(namesAll: true, isTolerant: true);
+        var (view, _) = await tool.SurveyAsync(part => tool.LearnAsync(part, default), default);
+        foreach (var id in ledger.Ids.Where(id => view.GetOwner(KeyName.Of(id)).Name == Name))
+        {
+            var reader = new ChainReader(tool, isUrgent: true);
+            await RequireNamedErrorAsync(reader.ReadHighestAsync(id, default), $"a recovery of '{id}'");
+            for (var highest = 0; highest <= ledger.GetHighest(id); highest++)
+                await RequireNamedErrorAsync(new SlicedWriter(tool).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
+        }
+
+        var map = await new JournalGrowth(tool).AcceptAsync(Name, endpoints: null, default);
+        var share = await tool.VerifyAsync(tool.Current!.Parts[map.Find(Name)], default);
+        var expected = view.Version + ReplacementCheck.MissedVersions;
+        Require(share!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
+        var router = program.CreateRouter(namesAll: true);
+        foreach (var id in ledger.Ids) await RecoverAsync(router, id);
+        IsDone = true;
+    }
+
+    private async Task RequireNamedErrorAsync(Task request, string what)
+    {
+        await request.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+        var error = request.Exception?.InnerException?.Message ?? "no error";
+        var isNamed = error.StartsWith($"cluster '{Name}' ", StringComparison.Ordinal);
+        Require(isNamed, "RestoresAreNamed", $"cluster {Name} is restored, but {what} has got: {error}");
+    }
+
+    /// <summary>Events may be missing only if their delete belongs to the history that is left.</summary>
+    private async Task RecoverAsync(JournalRouter router, string id)
+    {
+        List<long> numbers = [0];
+        try
+        {
+            var recovery = await IdRecovery.BeginAsync(router, new(id) { HasSoughtSnapshot = true }, default);
+            var highest = recovery.Head;
+            await foreach (var page in recovery.ReplayAsync(1, highest, default))
+                numbers.AddRange(page.Select(next => next.SequenceNr));
+            foreach (var (previous, next) in numbers.Zip([.. numbers.Skip(1), highest + 1]))
+            {
+                var isComplete = next == previous + 1 || ledger.WasDeleted(id, next - 1, highest);
+                Require(isComplete, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next}, and ends at {highest}");
+            }
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused)
+        {
+            var isExplained = e.Message.Contains($"'{Name}'", StringComparison.Ordinal)
+                || e.Message.Contains("A restore may have lost it", StringComparison.Ordinal);
+            Require(isExplained, "RestoresAreNamed", $"{Name} is restored: {e.Message}");
+        }
+    }
+}

@@ -1,0 +1,138 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Programs;
+
+namespace ActorQuorum.Proofs.JournalClusters;
+
+/// <summary>The clusters of a run, which share one clock, and the programs that use them. A cluster's endpoint is its name.</summary>
+internal sealed class ClusterSet
+{
+    private const int Nodes = 3;
+
+    private static readonly string[] s_names = [JournalMap.FirstName, "b", "c", "d"];
+    private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
+
+    private readonly Dictionary<int, SimulatedNode> _restored = [];
+    private readonly List<ProgramProcess> _started = [];
+    private int _stops;
+
+    public ClusterSet(SimulationOptions options)
+    {
+        var simulation = new Simulation(options.Seed);
+        Names = s_names[..(2 + (int)new SplitMix64(options.Seed ^ 0x511C_E500).Below(s_names.Length - 1))];
+        All = [.. Names.Select(SimulatedCluster (name, number) => Create(simulation, name, (options.Seed * 4) + (ulong)number))];
+        Programs = new(All[0], options);
+    }
+
+    public static PersistenceKeys Keys { get; } = new("simulated");
+
+    public string[] Names { get; }
+
+    public SimulatedCluster[] All { get; }
+
+    public ProgramSet Programs { get; }
+
+    public SplitMix64 Random => Programs.Random;
+
+    /// <summary>From now on, the cluster's endpoint leads to this node.</summary>
+    public void Replace(int cluster, SimulatedNode restored) => _restored[cluster] = restored;
+
+    /// <summary>Starts a program that repeats a step. After an error of the store it starts the step again, as an actor would.</summary>
+    /// <param name="name">The name in traces.</param>
+    /// <param name="begin">Runs at each start of the program, and returns the step.</param>
+    public void Start(string name, Func<JournalProgram, Func<Task>> begin)
+    {
+        // A program that has crashed shortly before StopPrograms is restarted after it.
+        var stops = _stops;
+        Programs.Start(name, (program, _) => stops == _stops ? RepeatAsync(program, begin) : Task.CompletedTask);
+    }
+
+    public void StopPrograms()
+    {
+        _stops++;
+        foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
+    }
+
+    private async Task RepeatAsync(ProgramProcess program, Func<JournalProgram, Func<Task>> begin)
+    {
+        _started.Add(program);
+        var step = begin(new(this, program));
+        while (true)
+        {
+            await program.DelayAsync(s_maxPause);
+            try
+            {
+                await step();
+            }
+            catch (QuorumException)
+            {
+                // The next step begins with a recovery.
+            }
+        }
+    }
+
+    private static SimulatedCluster Create(Simulation simulation, string name, ulong seed)
+    {
+        var random = new SplitMix64(seed ^ 0xF11E_5E75);
+        var hasValueFiles = random.Below(3) > 0;
+        var hasIndexFiles = hasValueFiles && random.Below(2) == 0;
+        return new(CommandSet.Current, Nodes, seed, Configure, simulation: simulation);
+
+        NodeOptions Configure(NodeOptions node)
+        {
+            var log = hasValueFiles ? RandomSettings.ChooseValueFiles(seed, node.Log) : node.Log;
+            return node with { ClusterName = name, Log = hasIndexFiles ? RandomSettings.ChooseIndexFiles(seed, log) : log };
+        }
+    }
+
+    /// <summary>One process, with its connections to the clusters.</summary>
+    internal sealed class JournalProgram(ClusterSet clusters, ProgramProcess program)
+    {
+        private readonly Dictionary<(int Cluster, SimulatedNode? Node), IStoreGateway> _gateways = [];
+
+        public ProgramProcess Process => program;
+
+        /// <summary>While this is not zero, each endpoint leads to another cluster.</summary>
+        public int Swap { get; set; }
+
+        public QuorumStore Open(string name) => new(new Endpoint(() => Connect(Array.IndexOf(clusters.Names, name))));
+
+        /// <param name="namesAll">Whether the setup names all clusters. Otherwise the program finds them in the map.</param>
+        /// <param name="isTolerant">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
+        public JournalRouter CreateRouter(bool namesAll, bool isTolerant = false)
+        {
+            var named = clusters.Names.Take(namesAll ? clusters.Names.Length : 1).ToDictionary(name => name, Open);
+            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { TakesAnyMap = isTolerant };
+        }
+
+        private IStoreGateway Connect(int wanted)
+        {
+            var cluster = (wanted + Swap) % clusters.All.Length;
+            var node = clusters._restored.GetValueOrDefault(cluster);
+            if (!_gateways.TryGetValue((cluster, node), out var gateway))
+                gateway = _gateways[(cluster, node)] = clusters.Programs.Connect(program, clusters.All[cluster], node).Gateway;
+            return gateway;
+        }
+    }
+
+    private sealed class Endpoint(Func<IStoreGateway> connect) : IStoreGateway
+    {
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+            connect().ProposeAsync(command, cancellationToken);
+
+        public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+            connect().QueryAsync(query, consistency, cancellationToken);
+
+        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+            connect().WatchAsync(keys, fromRevision, cancellationToken);
+    }
+}

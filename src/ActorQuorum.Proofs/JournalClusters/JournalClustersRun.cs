@@ -1,0 +1,125 @@
+using System.Collections.Immutable;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Faults;
+using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
+
+namespace ActorQuorum.Proofs.JournalClusters;
+
+internal readonly record struct JournalCounts(int Events, int Moves, int Interruptions, int Erasures, int Restores);
+
+/// <summary>
+/// A journal grows from one cluster to up to four, while writers, projections and an eraser use it, and each cluster has its own faults.
+/// Two operators add the clusters at once, and often give up halfway. At the end, one cluster is restored.
+/// </summary>
+internal sealed class JournalClustersRun
+{
+    private const double SettleSeconds = 120;
+
+    private static readonly ImmutableArray<FaultKind> s_faults =
+    [
+        FaultKind.Crash, FaultKind.PowerLoss, FaultKind.Partition, FaultKind.OneWayCut, FaultKind.Loss, FaultKind.Delay, FaultKind.Pause,
+        FaultKind.SlowDisk, FaultKind.HandOver, FaultKind.CleanStop, FaultKind.WallClock,
+    ];
+
+    private static readonly TimeSpan s_maxPatience = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan s_maxOperatorPause = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);
+
+    private readonly SimulationOptions _options;
+    private readonly ClusterSet _clusters;
+    private readonly EventLedger _ledger;
+    private readonly SlicedWriters _writers;
+    private readonly SlicedProjections _projections;
+    private readonly Erasures? _erasures;
+    private readonly ClusterRestore _restore;
+    private readonly HashSet<string> _added = [];
+    private JournalMap? _map;
+    private int _interruptions;
+
+    /// <summary>Uses only the seed, the duration, the faults and the trace of the options.</summary>
+    public JournalClustersRun(SimulationOptions options)
+    {
+        _options = options;
+        _clusters = new(options);
+        _clusters.All[0].WriteTraceTo(options.Trace);
+        _ledger = new(_clusters);
+        _writers = new(_clusters, _ledger);
+        _projections = new(_clusters, _ledger);
+        _erasures = _clusters.Random.Below(2) == 0 ? new(_clusters, _ledger) : null;
+        _restore = new(_clusters, _ledger);
+    }
+
+    public ulong TraceHash => _clusters.All[0].TraceHash;
+
+    public JournalCounts Counts =>
+        new(_ledger.Count, _map?.SealedMoves ?? 0, _interruptions, _erasures?.Completed ?? 0, _restore.IsDone ? 1 : 0);
+
+    /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
+    public void Execute()
+    {
+        var faults = _options.Faults.Intersect(s_faults).ToList();
+        var nemeses = _clusters.All.Select((cluster, i) => new Nemesis(cluster, (_options.Seed * 4) + (ulong)i, faults)).ToList();
+        _writers.Start();
+        _projections.Start();
+        _erasures?.Start();
+        var growsAt = _clusters.Random.Between(TimeSpan.Zero, _options.Duration / 3);
+        for (var number = 1; number <= 2; number++) _clusters.Start($"operator {number}", program => () => GrowAsync(program, growsAt));
+        _clusters.All[0].Simulation.After(_clusters.Random.Between(TimeSpan.Zero, _options.Duration), _restore.SaveBackup);
+        _clusters.All[0].RunFor(_options.Duration);
+        _clusters.Programs.EndFaults();
+        nemeses.ForEach(nemesis => nemesis.Stop());
+        Settle();
+        _clusters.Programs.Host.ThrowIfLeft();
+    }
+
+    private async Task GrowAsync(JournalProgram program, TimeSpan growsAt)
+    {
+        var missing = _clusters.Names.Skip(1).Except(_added).ToList();
+        if (missing.Count == 0 || _clusters.All[0].Now < growsAt) return;
+        var name = missing[(int)_clusters.Random.Below(missing.Count)];
+        var relieves = _clusters.Random.Below(6) == 0 ? _clusters.Names[_clusters.Random.Below(_clusters.Names.Length)] : null;
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, program.Process.Time);
+        if (_clusters.Programs.HasFaults) patience.CancelAfter(_clusters.Random.Between(TimeSpan.Zero, s_maxPatience));
+        try
+        {
+            var growth = new JournalGrowth(program.CreateRouter(namesAll: true)) { FirstEndpoints = JournalMap.FirstName };
+            _map = await growth.AddAsync(name, endpoints: name, relieves, patience.Token);
+            _added.Add(name);
+        }
+        catch (OperationCanceledException)
+        {
+            _interruptions++;
+        }
+
+        await program.Process.DelayAsync(s_maxOperatorPause);
+    }
+
+    private void Settle()
+    {
+        RunUntil(() => _added.Count == _clusters.All.Length - 1 ? null : "a cluster is not added");
+        var wanted = _writers.Acknowledged + (2 * _ledger.Ids.Length);
+        RunUntil(() => _writers.Acknowledged < wanted ? "the journal stores no events" : null);
+        RunUntil(() => _erasures?.Completed == 0 ? "no erasure ends" : null);
+        _writers.IsStopping = true;
+        _projections.IsStopping = true;
+        RunUntil(_projections.FindMissing);
+        _clusters.StopPrograms();
+        if (!_restore.HasBackup) return;
+        _restore.Begin();
+        RunUntil(() => _restore.IsDone ? null : "the restored cluster is not accepted");
+    }
+
+    private void RunUntil(Func<string?> findObstacle)
+    {
+        var cluster = _clusters.All[0];
+        var end = cluster.Now + TimeSpan.FromSeconds(SettleSeconds);
+        while (findObstacle() is { } obstacle)
+        {
+            _clusters.Programs.Host.ThrowIfLeft();
+            if (cluster.Now > end) throw new GuaranteeViolationException("Liveness", $"after {SettleSeconds} virtual seconds, {obstacle}");
+            cluster.RunFor(s_pollPeriod);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Slicing;
+using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+
+namespace ActorQuorum.Proofs.JournalClusters;
+
+/// <summary>Live queries that resume from stored text. Each must get its events once, and those of an id in their order.</summary>
+internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
+{
+    private readonly List<Projection> _all = [];
+    private HashSet<string> _listedIds = [];
+
+    public bool IsStopping { get; set; }
+
+    /// <summary>Says what a projection still lacks, or returns null.</summary>
+    public string? FindMissing()
+    {
+        foreach (var (id, sequenceNr, hasTag) in ledger.Kept)
+        {
+            if (!_listedIds.Contains(id)) return $"the list of ids lacks '{id}'";
+            if (_all.Find(projection => projection.Wants(id, hasTag) && !projection.Seen.Contains((id, sequenceNr))) is { } lacking)
+                return $"{lacking.Name} lacks event {sequenceNr} of '{id}'";
+        }
+
+        return null;
+    }
+
+    public void Start()
+    {
+        _all.Add(new("projection of all", null, SliceRange.All, null));
+        _all.Add(new("projection of one id", null, SliceRange.All, ledger.ChooseId()));
+        _all.AddRange(Enumerable.Range(0, 2).Select(i => new Projection($"worker {i}", Tag, SliceRange.ForWorker(i, 2), null)));
+        foreach (var projection in _all)
+        {
+            // A projection that begins late must pass many seals at once.
+            var startsAt = clusters.Random.Below(2) == 0 ? TimeSpan.Zero : clusters.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10));
+            clusters.Start(projection.Name, program =>
+            {
+                var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
+                return () => clusters.All[0].Now < startsAt ? Task.CompletedTask : RequireServedAsync(ProjectAsync(router, projection));
+            });
+        }
+
+        clusters.Start("list of ids", program => () => RequireServedAsync(ListAsync(program.CreateRouter(namesAll: false))));
+    }
+
+    private static async Task RequireServedAsync(Task query)
+    {
+        try
+        {
+            await query;
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused)
+        {
+            Require(false, "MovesFailNoRequest", $"{e.Message}");
+        }
+    }
+
+    private async Task ListAsync(JournalRouter router)
+    {
+        _listedIds = [];
+        await foreach (var page in new SlicedQueries(router, IsLive: true).PersistenceIdsAsync())
+            foreach (var id in page.Where(ledger.Ids.Contains))
+                Require(_listedIds.Add(id), "ProjectionsMissNothing", $"'{id}' is listed twice");
+    }
+
+    private async Task ProjectAsync(JournalRouter router, Projection projection)
+    {
+        var queries = new SlicedQueries(router, IsLive: true) { Slices = projection.Slices };
+        var position = JournalPosition.Parse(projection.Offset)!;
+        var pages = projection.Id is { } only
+            ? queries.ByPersistenceIdAsync(only, position.GetOffset(0) + 1, long.MaxValue)
+            : queries.ByTagAsync(projection.Tag, position);
+        await foreach (var page in pages)
+        {
+            foreach (var found in page)
+            {
+                projection.Offset = found.OffsetText;
+                if (ledger.Ids.Contains(found.PersistenceId)) Add(projection, found);
+                if (!IsStopping && clusters.Random.Below(32) == 0) return;
+            }
+        }
+    }
+
+    private void Add(Projection projection, FoundEvent found)
+    {
+        var key = (found.PersistenceId, found.Event.SequenceNr);
+        ledger.Learn(key.PersistenceId, found.Event);
+        var isInOrder = !projection.Seen.Any(seen => seen.Id == key.PersistenceId && seen.SequenceNr >= key.SequenceNr);
+        Require(isInOrder, "ProjectionsMissNothing", $"{projection.Name} gets {key} again, or out of order");
+        Require(projection.Wants(key.PersistenceId, hasTag: true), "ProjectionsMissNothing", $"{projection.Name} gets the foreign {key}");
+        projection.Seen.Add(key);
+    }
+
+    /// <summary>The durable state of a projection.</summary>
+    private sealed record Projection(string Name, string? Tag, SliceRange Slices, string? Id)
+    {
+        public string Offset { get; set; } = "0";
+
+        public HashSet<(string Id, long SequenceNr)> Seen { get; } = [];
+
+        public bool Wants(string id, bool hasTag) =>
+            (Id ?? id) == id && (Tag is null || hasTag) && Slices.Contains(SliceRange.GetSlice(id));
+    }
+}

@@ -1,0 +1,115 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
+using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+
+namespace ActorQuorum.Proofs.JournalClusters;
+
+/// <summary>
+/// Programs that compete for the same ids. Like running actors, they recover an id only after a failure. One has an old plugin, and one
+/// sometimes reaches the wrong clusters. Those two may get errors, but no wrong answers.
+/// </summary>
+internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
+{
+    public bool IsStopping { get; set; }
+
+    public int Acknowledged { get; private set; }
+
+    public void Start()
+    {
+        clusters.Start("writer 1", program => Begin(program, canSwap: false));
+        clusters.Start("writer 2", program => Begin(program, canSwap: true));
+        clusters.Start("old writer", BeginOld);
+    }
+
+    private Func<Task> Begin(JournalProgram program, bool canSwap)
+    {
+        var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
+        var writer = new SlicedWriter(router, (Sharing)clusters.Random.Below(3));
+        Dictionary<string, long> heads = [];
+        return async () =>
+        {
+            if (IsStopping) return;
+            program.Swap = canSwap && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
+            var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
+            await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, heads, id))));
+        };
+    }
+
+    /// <summary>With a correct setup, only another writer is a reason to refuse a write.</summary>
+    private static async Task RequireServedAsync(JournalProgram program, Func<Task> work)
+    {
+        try
+        {
+            await work();
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused)
+        {
+            var isConflict = e.Message.StartsWith("another writer", StringComparison.Ordinal);
+            Require(isConflict || program.Swap != 0, "MovesFailNoRequest", $"{e.Message}");
+        }
+    }
+
+    private async Task WriteAsync(JournalRouter router, SlicedWriter writer, Dictionary<string, long> heads, string id)
+    {
+        if (!heads.Remove(id, out var highest) || clusters.Random.Below(8) == 0)
+        {
+            IdRecovery? recovery = null;
+            highest = await ledger.RecoverAsync(
+                id, async () => (recovery = await IdRecovery.BeginAsync(router, new(id), default)).Head,
+                (_, to) => recovery!.ReplayAsync(1, to, default));
+
+            // The actor may persist much later.
+            if (clusters.Random.Below(2) == 0 && heads.TryAdd(id, highest)) return;
+        }
+
+        var write = ledger.CreateWrite(id, highest, out var events);
+        var isInOrder = clusters.Random.Below(4) == 0;
+        await (isInOrder ? writer.WriteInOrderAsync([write]) : writer.WriteAsync(write));
+        if (isInOrder) await write.Task;
+        heads[id] = Acknowledge(id, events);
+        if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || clusters.Random.Below(6) > 0) return;
+        var to = heads[id] - clusters.Random.Below(6);
+        ledger.BeginDelete(id, to, heads[id]);
+        await new IdDeleter(router, id, actor: null).DeleteAsync(to, mayExceed: null, default);
+        await foreach (var page in new ChainReader(router, isUrgent: true).ReadAsync(KeyName.Of(id), 1, to, default))
+            Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");
+    }
+
+    /// <summary>It uses the classes for one cluster directly, as earlier releases do.</summary>
+    private Func<Task> BeginOld(JournalProgram program)
+    {
+        var store = program.Open(JournalMap.FirstName);
+        var reader = new EventReader(new(store), Keys);
+        var usesTransactions = clusters.Random.Below(2) == 0;
+        Dictionary<string, long> heads = [];
+        return async () =>
+        {
+            var id = ledger.ChooseId();
+            if (IsStopping) return;
+            if (!heads.TryGetValue(id, out var highest) || clusters.Random.Below(3) == 0)
+            {
+                heads[id] = await ledger.RecoverAsync(
+                    id, async () => (await reader.ReadHighestAsync(KeyName.Of(id), default)).SequenceNr,
+                    (name, to) => reader.ReadAsync(name, 1, to, default));
+                return;
+            }
+
+            var write = ledger.CreateWrite(id, highest, out var events);
+            if (usesTransactions) await new TxnCommitter(store, Keys).CommitAsync([write]);
+            else await new RecordCommitter(store, Keys).CommitAsync([write]);
+            await write.Task;
+            heads[id] = Acknowledge(id, events);
+        };
+    }
+
+    private long Acknowledge(string id, StoredEvent[] events)
+    {
+        Array.ForEach(events, next => ledger.Learn(id, next));
+        Acknowledged++;
+        return events[^1].SequenceNr;
+    }
+}

@@ -1,0 +1,79 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+
+namespace ActorQuorum.Proofs.JournalOperators;
+
+/// <summary>The addresses of a run, and the cluster behind each. It delays requests, sometimes for long, and loses some answers.</summary>
+internal sealed class BareNetwork(SplitMix64 random)
+{
+    private static readonly TimeSpan s_usualDelay = TimeSpan.FromMilliseconds(3);
+    private static readonly TimeSpan s_longDelay = TimeSpan.FromMilliseconds(900);
+    private static readonly TimeSpan s_watchPeriod = TimeSpan.FromMilliseconds(150);
+
+    private ulong _lastRaftId;
+
+    public Dictionary<string, BareCluster> Clusters { get; } = [];
+
+    public bool HasFaults { get; set; } = true;
+
+    public BareCluster Create(IEnumerable<ReadOnlyMemory<byte>>? backup = null, bool isCopy = false) =>
+        new(++_lastRaftId, backup) { IsCopy = isCopy };
+
+    /// <param name="address">The address.</param>
+    /// <param name="isForCopy">Whether the program has been given only a copy. It must change no original.</param>
+    public QuorumStore Open(string address, bool isForCopy = false) => new(new Gateway(this, address, isForCopy));
+
+    /// <summary>Returns the router of a program that names these clusters, and finds the others in the map.</summary>
+    public JournalRouter Route(PersistenceKeys keys, Dictionary<string, string> named, bool takesAnyMap = false, bool isForCopy = false)
+    {
+        var stores = named.ToDictionary(cluster => cluster.Key, cluster => Open(cluster.Value, isForCopy));
+        return new(new(stores, cluster => Open(cluster.Endpoints, isForCopy)), keys) { TakesAnyMap = takesAnyMap };
+    }
+
+    private bool Strikes(int oneIn) => HasFaults && random.Below(oneIn) == 0;
+
+    private Task DelayAsync(CancellationToken cancellationToken) => Task.Delay(
+        random.Between(TimeSpan.FromMilliseconds(1), Strikes(150) ? s_longDelay : s_usualDelay), Scheduler.Time, cancellationToken);
+
+    private sealed class Gateway(BareNetwork network, string address, bool isForCopy) : IStoreGateway
+    {
+        private BareCluster Cluster =>
+            network.Clusters.GetValueOrDefault(address) ?? throw new QuorumException(QuorumError.NoLeader, $"nothing answers at {address}");
+
+        public async Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+        {
+            await network.DelayAsync(cancellationToken).AnyContext();
+            var cluster = Cluster;
+            var revision = cluster.Revision;
+            var result = cluster.Propose(command, Scheduler.Time.GetUtcNow());
+            var isHarmless = !isForCopy || cluster.IsCopy || cluster.Revision == revision;
+            Require(isHarmless, "CopiesStayApart", $"a program of a copy has changed the original at {address}");
+            await network.DelayAsync(cancellationToken).AnyContext();
+            return network.Strikes(100) ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer is lost") : result;
+        }
+
+        public async Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            await network.DelayAsync(cancellationToken).AnyContext();
+            var result = Cluster.Query(query);
+            await network.DelayAsync(cancellationToken).AnyContext();
+            return result;
+        }
+
+        /// <summary>It reports any change of the cluster, and no keys. The journal's queries only take it as a reason to read.</summary>
+        public async IAsyncEnumerable<StoreChanges> WatchAsync(
+            KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
+        {
+            do await Task.Delay(s_watchPeriod, Scheduler.Time, cancellationToken).AnyContext();
+            while (Cluster.Revision < fromRevision);
+            yield return new(Cluster.Revision, []);
+        }
+    }
+}

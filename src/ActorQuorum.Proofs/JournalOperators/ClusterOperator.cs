@@ -1,0 +1,145 @@
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Proofs.JournalOperators;
+
+/// <summary>
+/// Adds clusters, saves backups, restores any of them at any address, and runs copies beside the original. It keeps two rules of the guide:
+/// it restores <c>first</c> only from a time when that had a map, and it restores all clusters to an older map only as a whole.
+/// </summary>
+internal sealed class ClusterOperator(Site site)
+{
+    private static readonly string[] s_names = ["b", "c", "d"];
+
+    private readonly List<Backup> _backups = [];
+    private readonly HashSet<string> _unaccepted = [];
+    private readonly HashSet<string> _moved = [];
+
+    /// <summary>Some seeds have no restores, so that all their acknowledgements count.</summary>
+    private readonly bool _restores = site.Random.Below(4) > 0;
+
+    private string? _adding;
+
+    public int Moves { get; private set; }
+
+    public int Copies { get; private set; }
+
+    private BareNetwork Network => site.Network;
+
+    public Task ActAsync() => site.Random.Below(10) switch
+    {
+        < 2 => GrowAsync(),
+        < 5 => SaveBackup(),
+        5 or 6 => RestoreAsync(),
+        7 => CopyAsync(),
+        _ => FinishAsync(),
+    };
+
+    /// <summary>Accepts the restored clusters, and finishes what was interrupted.</summary>
+    public async Task FinishAsync()
+    {
+        foreach (var name in _unaccepted.ToList())
+        {
+            site.Trace($"accept {name}");
+            foreach (var keys in site.Keys) await AcceptAsync(keys, name);
+            _unaccepted.Remove(name);
+            _moved.Remove(name);
+        }
+
+        if (_adding is not null) await GrowAsync();
+        foreach (var router in site.Connect().Routers) await new RecordMover(router).SettleAsync(default);
+    }
+
+    private async Task AcceptAsync(PersistenceKeys keys, string name)
+    {
+        var router = Network.Route(keys, site.Addresses, takesAnyMap: true);
+        if (!((await router.GetViewAsync(default)).Map?.Find(name) >= 0)) return;
+        var endpoints = _moved.Contains(name) ? site.Addresses[name] : null;
+        await site.InterruptAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
+    }
+
+    private async Task GrowAsync()
+    {
+        _adding ??= s_names.FirstOrDefault(name => !site.Addresses.ContainsKey(name));
+        if (_adding is not { } name) return;
+        site.Trace($"add {name}");
+        if (site.Addresses.TryAdd(name, name)) Network.Clusters[name] = Network.Create();
+
+        // The clusters of the snapshots can have other slices than those of the events.
+        foreach (var router in site.Connect().Routers)
+        {
+            var relieves = name == s_names[0] && site.Random.Below(3) == 0 ? JournalMap.FirstName : null;
+            var growth = new JournalGrowth(router) { FirstEndpoints = JournalMap.FirstName };
+            await site.InterruptAsync(token => growth.AddAsync(name, site.Addresses[name], relieves, token));
+        }
+
+        _adding = null;
+        Moves++;
+    }
+
+    private Task SaveBackup()
+    {
+        foreach (var (name, address) in site.Addresses.Where(_ => site.Random.Below(2) == 0))
+            _backups.Add(new(name, Network.Clusters[address].SaveBackup(), GetVersions(Network.Clusters[address])));
+        return Task.CompletedTask;
+    }
+
+    private async Task RestoreAsync()
+    {
+        if (!_restores || _backups.Count == 0 || _adding is not null) return;
+        var (name, log, versions) = site.Choose(_backups);
+        var others = site.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value])).ToList();
+        var current = GetVersions(Network.Clusters[site.Addresses[name]]);
+        var keepsMap = current.Index().All(now => others.Append(versions).Max(next => next[now.Index]) >= now.Item);
+        if (!keepsMap || (name == JournalMap.FirstName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
+
+        Network.Clusters.Remove(site.Addresses[name], out var former);
+        if (name != JournalMap.FirstName && site.Random.Below(3) == 0 && _moved.Add(name)) site.Addresses[name] += "+";
+        site.Trace($"restore {name} at {site.Addresses[name]}, from {log.Length} commands");
+        var restored = Network.Clusters[site.Addresses[name]] = Network.Create(log);
+        site.Ledger.OnRestore(restored.ListEvents(site.Keys[0]).Except(former!.ListEvents(site.Keys[0])).Select(next => next.Serial));
+        _unaccepted.Add(name);
+        if (site.Random.Below(3) > 0) await FinishAsync();
+    }
+
+    /// <summary>Restores all clusters beside the original. Half the time it does not make them a journal of their own.</summary>
+    private async Task CopyAsync()
+    {
+        if (_adding is not null || _unaccepted.Count > 0) return;
+        var addresses = site.Addresses.Keys.ToDictionary(name => name, name => $"copy-{Copies}-{name}");
+        Copies++;
+        var expectations = Array.ConvertAll(site.Ids, site.Ledger.Expect);
+        foreach (var (name, address) in addresses)
+            Network.Clusters[address] = Network.Create(Network.Clusters[site.Addresses[name]].SaveBackup(), isCopy: true);
+        var first = new Dictionary<string, string> { [JournalMap.FirstName] = addresses[JournalMap.FirstName] };
+        var isSeparate = site.Random.Below(2) == 0;
+        site.Trace($"run a copy, {(isSeparate ? "as a journal of its own" : "with the original's map")}");
+        foreach (var keys in site.Keys)
+        {
+            foreach (var address in addresses.Values.Where(_ => isSeparate))
+                await JournalSeparation.TrySeparateAsync(Network.Open(address, isForCopy: true), keys, addresses, "backup", default);
+            var growth = new JournalGrowth(Network.Route(keys, first, takesAnyMap: true, isForCopy: true));
+            var endpoints = site.Random.Below(2) == 0 ? null : first[JournalMap.FirstName];
+            if (!isSeparate) await site.TryAsync("accepting a copy", () => growth.AcceptAsync(JournalMap.FirstName, endpoints, default));
+        }
+
+        var program = new PluginProcess(site.Keys, keys => Network.Route(keys, first, isForCopy: true));
+        foreach (var expectation in expectations)
+        {
+            await site.TryAsync("an actor of a copy", async () =>
+            {
+                var actor = await SimulatedActor.RecoverAsync(program, expectation.Id);
+                site.Ledger.Check(expectation, actor.State, "a copy");
+                await actor.PersistAsync(site.Ledger.Extend(actor.State));
+            });
+            await site.TryAsync("an erasure in a copy", () => program.EraseAsync(expectation.Id, default));
+        }
+
+        foreach (var address in addresses.Values) Network.Clusters.Remove(address);
+    }
+
+    private long[] GetVersions(BareCluster cluster) => Array.ConvertAll(site.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
+
+    /// <summary>A backup, with the version of each key prefix's map.</summary>
+    private sealed record Backup(string Name, ReadOnlyMemory<byte>[] Log, long[] Versions);
+}

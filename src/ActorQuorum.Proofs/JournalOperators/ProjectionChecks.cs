@@ -1,0 +1,132 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using static ActorQuorum.Proofs.JournalClusters.EventLedger;
+
+namespace ActorQuorum.Proofs.JournalOperators;
+
+/// <summary>
+/// Two projections, with their results in a store that is never restored. One is the runner, whose workers keep changing and overlap. The
+/// other one follows the guide by hand, and drops its unfinished batch at each error.
+/// </summary>
+internal sealed class ProjectionChecks
+{
+    private const string Results = "results";
+    private const int HandBatch = 5;
+
+    private static readonly TimeSpan s_maxLife = TimeSpan.FromSeconds(2);
+
+    private readonly Site _site;
+    private readonly QuorumStore _store;
+    private readonly HashSet<string> _seenByHand = [];
+    private string _handOffset = "0";
+    private bool _mustRebuild;
+
+    public ProjectionChecks(Site site)
+    {
+        _site = site;
+        site.Network.Clusters[Results] = site.Network.Create();
+        _store = site.Network.Open(Results);
+    }
+
+    public async Task RunWorkersAsync()
+    {
+        if (_mustRebuild) await RebuildAsync();
+        var plan = new ProjectionPlan("sum", _site.Connect().Journal, _store, Tag: null, HandleAsync)
+        {
+            BatchSize = 1 + (int)_site.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
+            Failed = OnFailed,
+        };
+        var count = 1 + (int)_site.Random.Below(4);
+        var workers = Enumerable.Range(0, count).Where(_ => _site.IsEnding || _site.Random.Below(4) > 0)
+            .Select(worker => new ProjectionWorker(plan, SliceRange.ForWorker(worker, count))).ToList();
+        var life = _site.IsEnding ? s_maxLife : _site.Random.Between(TimeSpan.Zero, s_maxLife);
+        using var stop = new CancellationTokenSource(life, Scheduler.Time);
+        await Task.WhenAll(workers.Select(worker => worker.RunAsync(stop.Token)));
+    }
+
+    public async Task RunByHandAsync()
+    {
+        var queries = new SlicedQueries(_site.Connect().Journal, IsLive: !_site.IsEnding);
+        using var stop = new CancellationTokenSource(_site.IsEnding ? Timeout.InfiniteTimeSpan : s_maxLife, Scheduler.Time);
+        List<FoundEvent> batch = [];
+        var hasEvents = false;
+        try
+        {
+            await foreach (var page in queries.ByTagAsync(null, JournalPosition.Parse(_handOffset)!, stop.Token))
+            {
+                hasEvents = true;
+                batch.AddRange(page);
+                while (batch.Count >= HandBatch) Store(HandBatch);
+            }
+
+            if (batch.Count > 0) Store(batch.Count);
+        }
+        catch (UnknownOffsetException unknown) when (!hasEvents)
+        {
+            _handOffset = unknown.ResumeText ?? "0";
+            if (unknown.ResumeText is null) _seenByHand.Clear();
+        }
+        catch (UnknownOffsetException unknown) when (unknown is { ResumeOffset: 0, ResumeText: { } text })
+        {
+            _handOffset = text;
+        }
+
+        void Store(int count)
+        {
+            _seenByHand.UnionWith(batch.Take(count).Select(GetName));
+            _handOffset = batch[count - 1].OffsetText;
+            batch.RemoveRange(0, count);
+        }
+    }
+
+    /// <summary>Says what a projection still lacks, or returns null.</summary>
+    public async Task<string?> FindMissingAsync()
+    {
+        var results = await _store.ReadAllAsync(StoreRange.StartingWith(Results)).ToListAsync();
+
+        // A restore can bring back events that an earlier one has lost.
+        var repeated = _site.Ledger.Restores > 0 ? null : results.Find(entry => entry.Version > 1);
+        Require(repeated is null, "ProjectionsCountOnce", $"the runner has stored {repeated?.Key} twice");
+        var seen = results.Select(entry => entry.Key.ToString()).ToHashSet();
+        await foreach (var page in new SlicedQueries(_site.Connect().Journal, IsLive: false).ByTagAsync(null, JournalPosition.Start))
+        {
+            foreach (var name in page.Where(found => !_site.Ledger.Returned.Contains(GetSerial(found))).Select(GetName))
+            {
+                if (!seen.Contains(name)) return $"the runner lacks {name}";
+                if (!_seenByHand.Contains(name)) return $"the projection by hand lacks {name}";
+            }
+        }
+
+        return null;
+    }
+
+    private static string GetName(FoundEvent found) =>
+        FormattableString.Invariant($"{Results}/{found.Cluster}/{found.Offset}/{GetSerial(found)}");
+
+    private static int GetSerial(FoundEvent found) => BitConverter.ToInt32(found.Event.Payload.Bytes);
+
+    private Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)
+    {
+        if (!_site.IsEnding && _site.Random.Below(20) == 0) throw new QuorumException(QuorumError.ProcessorFailed, "the handler fails");
+        foreach (var found in events) writes.Put(GetName(found), "");
+        return Task.CompletedTask;
+    }
+
+    private void OnFailed(SliceRange slices, Exception error)
+    {
+        Require(error is QuorumException or UnknownOffsetException, "NoUnexpectedError", $"a worker has failed: {error}");
+        _site.Trace($"the worker for {slices} fails: {error.Message}");
+        _mustRebuild |= error.InnerException is UnknownOffsetException;
+    }
+
+    /// <summary>Deletes the results with the offsets, and so fences the workers that still run.</summary>
+    private async Task RebuildAsync()
+    {
+        Require(_site.Ledger.Restores > 0, "ProjectionsMissNothing", $"the runner asks for a rebuild without a restore");
+        _mustRebuild = false;
+        await _store.DeleteAsync(StoreRange.All);
+    }
+}

@@ -1,0 +1,67 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Proofs.JournalOperators;
+
+/// <summary>Calls the journal and the snapshot store as the plugins do for one incarnation of a persistent actor.</summary>
+internal sealed class SimulatedActor
+{
+    private readonly PluginProcess _program;
+    private readonly Incarnation _incarnation;
+    private readonly string _writerGuid = $"{Scheduler.NewId()}";
+
+    private SimulatedActor(PluginProcess program, string id)
+    {
+        _program = program;
+        _incarnation = new(id);
+    }
+
+    public int[] State { get; private set; } = [];
+
+    private string Id => _incarnation.PersistenceId;
+
+    public static async Task<SimulatedActor> RecoverAsync(PluginProcess program, string id)
+    {
+        var actor = new SimulatedActor(program, id);
+        var from = 1L;
+        if (await program.Snapshots.LoadAsync(actor._incarnation, SnapshotCriteria.All, default) is var (snapshot, payload))
+        {
+            actor.State = MemoryMarshal.Cast<byte, int>(payload.Bytes).ToArray();
+            from = snapshot.SequenceNr + 1;
+        }
+
+        var recovery = await IdRecovery.BeginAsync(program.Journal, actor._incarnation, default);
+        if (from > recovery.Head) return actor;
+        await foreach (var page in recovery.ReplayAsync(from, recovery.Head, default))
+            actor.State = [.. actor.State, .. page.Select(next => BitConverter.ToInt32(next.Payload.Bytes))];
+        return actor;
+    }
+
+    /// <summary>Stores the events that lead to a state, in one atomic write.</summary>
+    public async Task PersistAsync(int[] next)
+    {
+        var write = new RecordWrite(Id, _incarnation.Head, default);
+        write.Add([.. next.Index().Skip(State.Length).Select(pair => ToEvent(pair.Index + 1, pair.Item))], sizeBytes: 0);
+        await _incarnation.WriteAsync(_program.Writer, write);
+        State = next;
+
+        StoredEvent ToEvent(long sequenceNr, int serial) =>
+            new(sequenceNr, Scheduler.UtcNow.Ticks, _writerGuid, "", [], new(0, "", BitConverter.GetBytes(serial)));
+    }
+
+    /// <summary>Saves a snapshot, and then deletes as the guide advises.</summary>
+    /// <param name="keptEvents">How many events stay before the snapshot, or null for all.</param>
+    public async Task SnapshotAsync(int? keptEvents)
+    {
+        var whole = new SnapshotManifest(Scheduler.UtcNow, new(0, "", MemoryMarshal.AsBytes(State.AsSpan()).ToArray()));
+        await new SnapshotSaver(_program.Snapshots).SaveAsync(Id, State.Length, whole, _incarnation, default);
+        if (keptEvents is not { } kept) return;
+        var older = SnapshotCriteria.All with { MaxSequenceNr = State.Length - kept - 1 };
+        await Task.WhenAll(
+            new SnapshotDeleter(_program.Snapshots, Id, _incarnation).DeleteAsync(older, default),
+            new IdDeleter(_program.Journal, Id, _incarnation).DeleteAsync(State.Length - kept, _ => false, default));
+    }
+}

@@ -1,0 +1,99 @@
+using ActorQuorum.Core;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Programs;
+
+namespace ActorQuorum.Proofs.JournalOperators;
+
+/// <summary>The shared state of a run's actors, operators and projections.</summary>
+internal sealed class Site
+{
+    private static readonly TimeSpan s_maxPatience = TimeSpan.FromMilliseconds(150);
+
+    private readonly ProgramSet _programs;
+
+    public Site(SimulationOptions options)
+    {
+        // The cluster only supplies the clock and the processes.
+        Clock = new(CommandSet.Current, nodes: 1, options.Seed);
+        _programs = new(Clock, options with { Faults = [] });
+        Network = new(Random);
+        Network.Clusters[JournalMap.FirstName] = Network.Create();
+        Keys = Random.Below(2) == 0 ? [new("events")] : [new("events"), new("snapshots")];
+        Ids = [.. Enumerable.Range(0, 4).Select(i => $"{i}-{Random.Below(9999)}".PadRight(i == 3 ? 70 : 0))];
+    }
+
+    public SimulatedCluster Clock { get; }
+
+    public SplitMix64 Random => _programs.Random;
+
+    public BareNetwork Network { get; }
+
+    public StateLedger Ledger { get; } = new();
+
+    /// <summary>The journal, and the snapshot store if it has its own prefix.</summary>
+    public PersistenceKeys[] Keys { get; }
+
+    public string[] Ids { get; }
+
+    /// <summary>The present address of each cluster. That of the first one is its name.</summary>
+    public Dictionary<string, string> Addresses { get; } = new() { [JournalMap.FirstName] = JournalMap.FirstName };
+
+    public bool IsEnding { get; set; }
+
+    /// <summary>The programs that still have a step under way.</summary>
+    public int Running { get; private set; }
+
+    public T Choose<T>(IReadOnlyList<T> items) => items[(int)Random.Below(items.Count)];
+
+    /// <summary>Returns a process that knows only the first cluster.</summary>
+    public PluginProcess Connect() => new(Keys, keys => Network.Route(keys, new() { [JournalMap.FirstName] = JournalMap.FirstName }));
+
+    public void Trace(FormattableString step) => Clock.TraceFault(step);
+
+    public void ThrowIfLeft() => _programs.Host.ThrowIfLeft();
+
+    public void Start(string name, Func<Task> work) => _programs.Start(name, async (_, _) =>
+    {
+        Running++;
+        await work();
+        Running--;
+    });
+
+    /// <summary>Starts a program that repeats a step until the run ends. An error of the store only ends that step.</summary>
+    public void Repeat(string name, TimeSpan maxPause, Func<Task> step) => Start(name, async () =>
+    {
+        while (!IsEnding)
+        {
+            await Task.Delay(Random.Between(TimeSpan.FromMilliseconds(1), maxPause), Scheduler.Time);
+            await TryAsync(name, step);
+        }
+    });
+
+    /// <summary>Returns false if a step has failed, or was given up.</summary>
+    public async Task<bool> TryAsync(string name, Func<Task> step)
+    {
+        try
+        {
+            await step();
+            return true;
+        }
+        catch (Exception e) when (e is QuorumException or OperationCanceledException or InvalidLineException or UnknownOffsetException)
+        {
+            Trace($"{name} fails: {e.Message}");
+            return false;
+        }
+    }
+
+    /// <summary>Runs an operator's command, and often interrupts it.</summary>
+    public async Task InterruptAsync(Func<CancellationToken, Task> command)
+    {
+        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, Scheduler.Time);
+        if (!IsEnding && Random.Below(3) == 0) patience.CancelAfter(Random.Between(TimeSpan.Zero, s_maxPatience));
+        await command(patience.Token);
+    }
+}

@@ -1,0 +1,65 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Turns;
+using ActorQuorum.TestKit.Cluster;
+using Google.Protobuf;
+
+namespace ActorQuorum.Proofs.Pressure;
+
+/// <summary>
+/// Reads the first few keys of the load, beside the writers. Whatever they have stored or deleted, such a read must stay short, because
+/// it then never waits for a scan. While the cluster has no hardship, it must also be answered promptly.
+/// </summary>
+/// <remarks>A read takes no virtual time, so its length is checked in the steps of the <see cref="ReadMeter"/>.</remarks>
+internal sealed class LightClient(PressureContext context)
+{
+    private const string Guarantee = "LightClientsAreServed";
+    private const int MaxSteps = 4 * ReadMeter.SharedSteps;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromMilliseconds(500);
+
+    private static readonly ReadOnlyMemory<byte> s_query = Command.Encode(
+        CommandKind.Range,
+        new RangeRequest { Key = ByteString.CopyFromUtf8(LoadKeys.Prefix), RangeEnd = ByteString.CopyFromUtf8("load0"), Limit = 3 });
+
+    private readonly bool _isTimed = context.Shape.Hardships.All(hardship => hardship is Hardship.PastWatchers or Hardship.SlowMerges);
+
+    public void Start(int turn = 0)
+    {
+        var node = context.Cluster.Nodes[turn % context.Cluster.Nodes.Count];
+        if (node.IsRunning) CheckSteps(node);
+        if (_isTimed) CheckWait(node);
+        context.After(s_period, () => Start(turn + 1));
+    }
+
+    private void CheckSteps(SimulatedNode node)
+    {
+        try
+        {
+            using var meter = ReadMeter.Begin(MaxSteps, static steps => throw new LongReadException(steps));
+            node.View.Query(s_query);
+            context.Count(PressureEvent.LightRead);
+        }
+        catch (LongReadException)
+        {
+            context.Report(Guarantee, $"a range of three keys takes more than {MaxSteps} steps on {node.Name}");
+        }
+        catch (ValueUnavailableException) when (node.Values.WasDamaged)
+        {
+            // Other checks cover the repair.
+        }
+    }
+
+    private void CheckWait(SimulatedNode node)
+    {
+        var sentAt = context.Now;
+        var read = context.Cluster.Get(node, "light");
+        read.Completed = () =>
+        {
+            if (context.Now - sentAt > s_maxWait || read.Error is not null)
+                context.Report(Guarantee, $"a get on {node.Name} has waited {(context.Now - sentAt).TotalSeconds:F1} s: {read.Message}");
+        };
+    }
+}

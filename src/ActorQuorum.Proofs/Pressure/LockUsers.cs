@@ -1,0 +1,84 @@
+using ActorQuorum.Locks;
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Programs;
+
+namespace ActorQuorum.Proofs.Pressure;
+
+/// <summary>
+/// Two programs that use the production <see cref="QuorumLocks"/>. One holds a lock for the whole run, and load alone must never cost
+/// it the lock. The other takes a new lock every second, which must work unless space is short.
+/// </summary>
+internal sealed class LockUsers(PressureContext context, PressureFaults faults)
+{
+    private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
+
+    /// <summary>A client can be connected to the member that a fault has hit, so the fault excuses failures for this long.</summary>
+    private static readonly TimeSpan s_excusedTime = 2 * s_timeToLive;
+
+    private bool _isStopping;
+
+    public bool IsHolding { get; private set; }
+
+    public bool IsTaking { get; private set; }
+
+    private bool IsDisturbed => faults.DisturbedAt > context.Now - s_excusedTime;
+
+    public void Start()
+    {
+        context.Programs.Start("lock holder", HoldAsync);
+        context.Programs.Start("lock taker", TakeLocksAsync);
+    }
+
+    public void StopTaking() => _isStopping = true;
+
+    private static QuorumLocks CreateLocks(ProgramProcess program, ProgramClient client) =>
+        new(client.Store, new() { TimeToLive = s_timeToLive, Holder = program.Name, Time = program.Time });
+
+    private async Task HoldAsync(ProgramProcess program, ProgramClient client)
+    {
+        await using var locks = CreateLocks(program, client);
+        await using var held = await locks.AcquireAsync("held");
+        IsHolding = true;
+        while (held.IsHeld) await Task.Delay(s_pause, program.Time);
+        IsHolding = false;
+        if (!IsDisturbed) context.Report("HoldersKeepTheirLeases", $"a holder has lost its lock, although all members are healthy");
+    }
+
+    private async Task TakeLocksAsync(ProgramProcess program, ProgramClient client)
+    {
+        IsTaking = true;
+        for (var number = 1; !_isStopping; number++)
+        {
+            var startedAt = context.Now;
+            var failure = await TryTakeAsync(program, client, $"taken-{number}");
+            var isSpaceShort = context.RefusedAt > startedAt - s_timeToLive;
+            if (failure is null) context.Count(PressureEvent.NewLock);
+            else if (!IsDisturbed && !isSpaceShort) context.Report("LocksPassABacklog", $"a free lock cannot be taken: {failure}");
+            await Task.Delay(s_pause, program.Time);
+        }
+
+        IsTaking = false;
+    }
+
+    /// <summary>Returns null, or why the lock was not taken.</summary>
+    private async Task<string?> TryTakeAsync(ProgramProcess program, ProgramClient client, string name)
+    {
+        await using var locks = CreateLocks(program, client);
+        using var timeout = new CancellationTokenSource(s_timeToLive, program.Time);
+        try
+        {
+            await using var held = await locks.AcquireAsync(name, timeout.Token);
+            return null;
+        }
+        catch (QuorumException failure)
+        {
+            if (failure.Error == QuorumError.NoSpace) context.RefusedAt = context.Now;
+            return failure.Message;
+        }
+        catch (OperationCanceledException)
+        {
+            return "no answer in time";
+        }
+    }
+}

@@ -1,0 +1,181 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Disk;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.Proofs.Pressure;
+
+/// <summary>Injects the hardships of a shape, and tells the checks which failures they excuse.</summary>
+internal sealed class PressureFaults(PressureContext context)
+{
+    private const int Reserve = PressureSettings.ReserveBytes;
+
+    private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(100);
+    private static readonly DiskLatency s_slowUpkeep = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(20));
+    private static readonly long[] s_leftBytes = [Reserve / 8, Reserve / 2, Reserve, 2 * Reserve, 4 * Reserve];
+
+    private readonly SimulatedCluster _cluster = context.Cluster;
+    private readonly LoadShape _shape = context.Shape;
+    private readonly HashSet<SimulatedNode> _sharing = [];
+
+    /// <summary>A slow link and damage hit this member. Then crashes do too, so that the other two are a healthy majority.</summary>
+    private readonly SimulatedNode _victim = context.Cluster.Nodes[(int)context.Random.Below(context.Cluster.Nodes.Count)];
+
+    private bool _hasEnded;
+
+    /// <summary>When a member was last down, damaged or behind a slow link, or another program used several disks.</summary>
+    public TimeSpan? DisturbedAt { get; private set; }
+
+    /// <summary>When a disk last had less than a quarter of the reserve free, while no majority was healthy.</summary>
+    public TimeSpan? SqueezedAt { get; private set; }
+
+    /// <summary>When two members were last down or squeezed, and one of them was down.</summary>
+    public TimeSpan? LackedMajorityAt { get; private set; }
+
+    public TimeSpan? CrashedAt { get; private set; }
+
+    public bool IsShared(SimulatedNode node) => _sharing.Contains(node);
+
+    public void Start()
+    {
+        if (_shape.Has(Hardship.SlowUpkeepDisk)) SetUpkeepLatency(s_slowUpkeep);
+        if (_shape.Has(Hardship.SlowLink))
+            _cluster.Network.SlowMember = (_victim.Id, PressureSettings.SegmentBytes << (int)context.Random.Below(3));
+        if (_shape.Has(Hardship.SharedDisk)) Schedule(ShareDisks);
+        if (_shape.Has(Hardship.Crashes)) Schedule(Crash);
+        if (_shape.Has(Hardship.IndexDamage)) Schedule(DamageIndex);
+        SampleRegularly();
+    }
+
+    public void End()
+    {
+        _hasEnded = true;
+        _cluster.TraceFault($"the faults end");
+        SetUpkeepLatency(null);
+        _cluster.Network.SlowMember = null;
+        ReleaseDisks();
+        foreach (var node in _cluster.Nodes) Restart(node);
+    }
+
+    private static bool IsIndexFile((string Path, int Length) file) =>
+        file.Length > 0 && Path.GetExtension(file.Path) == ValueFiles.IndexSuffix;
+
+    private TimeSpan DrawSeconds(double min, double max) => context.Random.Between(TimeSpan.FromSeconds(min), TimeSpan.FromSeconds(max));
+
+    private void Schedule(Action fault) => context.After(DrawSeconds(0.5, 5), () =>
+    {
+        if (!_hasEnded) fault();
+    });
+
+    private void SetUpkeepLatency(DiskLatency? latency)
+    {
+        foreach (var node in _cluster.Nodes) node.Machine.UpkeepLatency = latency;
+    }
+
+    private void SampleRegularly()
+    {
+        foreach (var node in _cluster.Nodes.Where(node => node.HasProcess && !node.IsRunning)) OnStopped(node);
+        Sample();
+        context.After(s_samplePeriod, SampleRegularly);
+    }
+
+    private void Sample()
+    {
+        var down = _cluster.Nodes.Count(node => !node.IsRunning);
+        var squeezed = _sharing.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
+        var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasDamaged;
+        if (down > 0 || isVictimWeak || _sharing.Count > 1) DisturbedAt = context.Now;
+        var sick = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
+        if (sick > 1 && _sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) SqueezedAt = context.Now;
+        if (down > 0 && down + squeezed > 1) LackedMajorityAt = context.Now;
+    }
+
+    /// <summary>A node may stop itself only because another program has filled its disk. It starts again when there is room.</summary>
+    private void OnStopped(SimulatedNode node)
+    {
+        if (!IsShared(node)) context.Report("NodesKeepRunning", $"{node.Name} has stopped itself: {node.Failure?.Message}");
+        CrashedAt = context.Now;
+        _cluster.Crash(node, CrashMode.ProcessOnly);
+    }
+
+    private void ShareDisks()
+    {
+        var leftBytes = s_leftBytes[context.Random.Below(s_leftBytes.Length)];
+        var one = _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
+        foreach (var node in context.Random.Below(2) == 0 ? [one] : _cluster.Nodes)
+        {
+            _sharing.Add(node);
+            _cluster.FillDisk(node, Math.Min(leftBytes, node.Disk.GetFreeBytes("")));
+        }
+
+        context.Count(PressureEvent.SharedDisk);
+        Sample();
+        context.After(DrawSeconds(2, 8), () =>
+        {
+            ReleaseDisks();
+            Schedule(ShareDisks);
+        });
+    }
+
+    private void ReleaseDisks()
+    {
+        Sample();
+        foreach (var node in _cluster.Nodes.Where(IsShared))
+        {
+            if (node.HasProcess && !node.IsRunning) OnStopped(node);
+            _cluster.FillDisk(node, _shape.DiskBytes - node.Disk.UsedBytes);
+            _sharing.Remove(node);
+            Restart(node);
+        }
+    }
+
+    private void Crash()
+    {
+        var hasVictim = _shape.Has(Hardship.SlowLink) || _shape.Has(Hardship.IndexDamage);
+        var node = hasVictim ? _victim : _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
+        if (_cluster.Nodes.All(member => member.IsRunning))
+        {
+            _cluster.Crash(node, (CrashMode)context.Random.Below(Enum.GetValues<CrashMode>().Length));
+            CrashedAt = context.Now;
+            context.Count(PressureEvent.Crash);
+            Sample();
+        }
+
+        context.After(DrawSeconds(0, 4), () =>
+        {
+            if (!IsShared(node)) Restart(node);
+            Schedule(Crash);
+        });
+    }
+
+    private void Restart(SimulatedNode node)
+    {
+        if (node.HasProcess) return;
+        try
+        {
+            _cluster.Restart(node);
+        }
+        catch (IOException failure)
+        {
+            throw new GuaranteeViolationException("NodesKeepRunning", $"{node.Name} does not start: {failure.Message}");
+        }
+    }
+
+    private void DamageIndex()
+    {
+        var files = _victim.Disk.FilesUnder(_victim.ValueDirectory).Where(IsIndexFile).ToList();
+        if (files.Count == 0)
+        {
+            Schedule(DamageIndex);
+            return;
+        }
+
+        var (path, length) = files[(int)context.Random.Below(files.Count)];
+        _cluster.TraceFault($"a bit of {path} flips on {_victim.Name}");
+        _victim.Disk.FlipBit(path, context.Random.Below(length), (int)context.Random.Below(8));
+        _victim.Values.RecordDamage(path);
+        context.Count(PressureEvent.DamagedIndex);
+        Sample();
+    }
+}

@@ -1,0 +1,169 @@
+using ActorQuorum.Platform;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Proofs.Pressure;
+
+/// <summary>
+/// A run in which three nodes with small disks get the load of a <see cref="LoadShape"/>. The writers fill the store, delete their keys
+/// and compact. Then puts must work again without outside help. Locks, reads and deletes must be served all the time, and all
+/// invariants are checked at every step.
+/// </summary>
+internal sealed class PressureRun
+{
+    private const int MaxOperations = 1000;
+    private const double MaxLoadPerDisk = 1.5;
+    private const double StartSeconds = 90;
+
+    private static readonly TimeSpan s_maxLoadTime = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan s_fullTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(50);
+
+    private readonly PressureContext _context;
+    private readonly PressureFaults _faults;
+    private readonly LoadWriters _writers;
+    private readonly LockUsers _locks;
+    private readonly PastWatchers _watchers;
+    private readonly DiskAccounts _accounts;
+    private readonly TimeSpan _settleTime;
+
+    /// <summary>Uses only the seed and the trace of the options.</summary>
+    public PressureRun(SimulationOptions options)
+    {
+        Shape = LoadShape.Draw(options.Seed, PressureSettings.Scale);
+        Cluster = new(3, options.Seed, node => PressureSettings.Configure(node, Shape));
+        Cluster.WriteTraceTo(options.Trace);
+        Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
+        foreach (var node in Cluster.Nodes) node.Disk.CapacityBytes = Shape.DiskBytes;
+        _context = new(Cluster, Shape);
+        _faults = new(_context);
+        _writers = new(_context, _faults);
+        _locks = new(_context, _faults);
+        _watchers = new(_context);
+        _accounts = new(_context, _faults);
+        _settleTime = PressureSettings.GetSettleTime(Shape);
+    }
+
+    public SimulatedCluster Cluster { get; }
+
+    public LoadShape Shape { get; }
+
+    public IReadOnlyDictionary<PressureEvent, long> Counts => _context.Counts;
+
+    /// <exception cref="GuaranteeViolationException">The cluster violated a guarantee. The message ends with the shape.</exception>
+    public void Execute()
+    {
+        try
+        {
+            Start();
+            Load();
+            CleanUp();
+            Recover();
+            _accounts.CheckWrittenBytes(_writers.AcceptedBytes);
+            _context.Programs.Host.ThrowIfLeft();
+        }
+        catch (GuaranteeViolationException violation)
+        {
+            _context.Report(violation.Guarantee, $"{violation.Message.Replace($"{violation.Guarantee}: ", "", StringComparison.Ordinal)}");
+        }
+        catch (TimeoutException timeout)
+        {
+            _context.Report("Liveness", $"{timeout.Message}");
+        }
+
+        _context.ThrowIfViolated();
+    }
+
+    private static bool HasOnlyHeldLeases(SimulatedNode node, int heldCount) =>
+        node.Leases.Count(id => id != ServiceProbes.LeaseId) <= heldCount;
+
+    private void Start()
+    {
+        _accounts.WatchForOverflows();
+        Cluster.RunUntil(
+            () => Cluster.Nodes.All(node => node.Level == FeatureLevel.Current && node.Actors!.Replica.Disk!.LimitBytes < long.MaxValue),
+            "every member knows the feature level and the size of its disk", StartSeconds);
+        new ServiceProbes(_context, _faults).Start();
+        _locks.Start();
+        Cluster.RunUntil(() => _locks.IsHolding, "the empty store grants a lock");
+        new LightClient(_context).Start();
+        _faults.Start();
+        if (Shape.Has(Hardship.PastWatchers)) _watchers.Start();
+    }
+
+    private void Load()
+    {
+        _writers.StartLoad();
+        RunUntil(
+            () => IsFull() || _writers.AcceptedOperations >= MaxOperations || _writers.AcceptedBytes >= MaxLoadPerDisk * Shape.DiskBytes,
+            s_maxLoadTime);
+        if (IsFull()) OnFull();
+        _writers.StopLoad();
+        _locks.StopTaking();
+        Require(() => _writers.IsIdle && !_locks.IsTaking, "Liveness", "the writers wait for an answer");
+
+        // The other half delete while upkeep is still behind.
+        if (_context.Random.Below(2) == 0) _accounts.CheckWhenIdle(within: s_maxLoadTime);
+    }
+
+    private bool IsFull() => Cluster.Now - _writers.FullSince >= s_fullTime;
+
+    /// <summary>A store that is full of old versions must compact them by itself.</summary>
+    private void OnFull()
+    {
+        _context.Count(PressureEvent.FullStore);
+        var sizes = Cluster.RunUntilLeader(_settleTime.TotalSeconds).View.Keys.Sizes;
+        if (sizes.LatestBytes + sizes.LatestDiskBytes > Shape.DiskBytes / 16) return;
+        _faults.End();
+        if (!RunUntil(() => _writers.FullSince is null, _settleTime))
+            _context.Report("HistoryMakesRoom", $"a store with few live keys refuses writes: {_writers.LastFailure}");
+    }
+
+    private void CleanUp()
+    {
+        if (_context.Random.Below(2) == 0) _faults.End();
+        _writers.StartCleanUp();
+        RunUntil(() => _writers.IsIdle, s_maxLoadTime);
+        _faults.End();
+        Require(() => _writers.IsIdle, "DeletesAreServed", "the writers cannot delete their keys");
+        Require(
+            () => Cluster.Leader is { } leader && HasOnlyHeldLeases(leader, _locks.IsHolding ? 1 : 0),
+            "LeasesEnd", "leases that nobody renews still exist");
+        _writers.StartCompaction(Cluster.Leader!.Revision);
+        Require(() => _writers.IsIdle, "DeletesAreServed", "the user cannot compact");
+    }
+
+    private void Recover()
+    {
+        _writers.StartPuts();
+        Require(() => _writers.IsIdle, "PutsWorkAgain", "puts fail after the delete and a compaction");
+        Cluster.RunUntilConverged(_settleTime.TotalSeconds);
+        Cluster.RunUntilValuesAreSound(_settleTime.TotalSeconds);
+        if (!_accounts.CheckWhenIdle(_settleTime)) _context.Report("UpkeepEnds", $"the files of an idle store keep changing");
+        Cluster.RunUntilConverged(_settleTime.TotalSeconds);
+        var digests = Cluster.Nodes.Where(node => node.IsRunning).Select(node => $"{node.Digest} at {node.Revision}").Distinct().ToList();
+        if (digests.Count > 1) _context.Report("SameState", $"the members have the states {string.Join(", ", digests)}");
+    }
+
+    /// <summary>Ends the run if the condition does not become true, because the next phase depends on it.</summary>
+    private void Require(Func<bool> condition, string guarantee, string problem)
+    {
+        if (RunUntil(condition, _settleTime)) return;
+        var disks = Cluster.Nodes.Select(node => $"{node.Name} uses {node.Disk.UsedBytes} bytes");
+        throw new GuaranteeViolationException(
+            guarantee, $"{problem} for {_settleTime.TotalSeconds} s: {_writers.LastFailure} ({string.Join(", ", disks)})");
+    }
+
+    /// <summary>Polls, because some conditions are too slow for every step.</summary>
+    private bool RunUntil(Func<bool> condition, TimeSpan within)
+    {
+        var deadline = Cluster.Now + within;
+        while (Cluster.Now < deadline)
+        {
+            Cluster.RunFor(s_pollPeriod);
+            if (condition()) return true;
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,76 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Proofs.Pressure;
+
+/// <summary>
+/// While a majority is reachable, the cluster answers keep-alives, linearizable reads and deletes. Each is sent twice a second, to the
+/// members in turn. One of those sent in the last five seconds must have succeeded. A crash adds the time for an election.
+/// </summary>
+internal sealed class ServiceProbes(PressureContext context, PressureFaults faults)
+{
+    public const long LeaseId = 1;
+
+    private const string MissingKey = "probe";
+    private const int TtlSeconds = 5;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(TtlSeconds);
+    private static readonly TimeSpan s_electionTime = TimeSpan.FromSeconds(5);
+
+    private readonly SimulatedCluster _cluster = context.Cluster;
+
+    public void Start()
+    {
+        var grant = _cluster.GrantLease(_cluster.RunUntilLeader(), LeaseId, TtlSeconds);
+        _cluster.RunUntil(() => grant.Result is { IsSuccess: true }, "the empty store grants a lease");
+        Start(new("HoldersKeepTheirLeases", "keep-alive", node => _cluster.KeepAlive(node, LeaseId), () => faults.LackedMajorityAt)
+        {
+            Check = CheckLease,
+        });
+        Start(new("ReadsAreServed", "read", node => _cluster.Get(node, MissingKey), () => faults.LackedMajorityAt));
+
+        // The key does not exist, so that the user's compaction stays at the newest revision.
+        Start(new("DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey), () => faults.SqueezedAt));
+    }
+
+    private void Start(Probe probe)
+    {
+        probe.ServedAt = context.Now;
+        Send(probe, turn: 0);
+    }
+
+    private void Send(Probe probe, int turn)
+    {
+        var now = context.Now;
+        var maxWait = faults.CrashedAt > probe.ServedAt - s_electionTime ? s_maxWait + s_electionTime : s_maxWait;
+        var isExcused = probe.GetExcusedAt() > now - s_maxWait - s_electionTime;
+        if (now - probe.ServedAt > maxWait && !isExcused)
+            context.Report(probe.Guarantee, $"no {probe.Name} of the last {maxWait.TotalSeconds} s has succeeded: {probe.LastFailure}");
+        var request = probe.Send(_cluster.Nodes[turn % _cluster.Nodes.Count]);
+        request.Completed = () =>
+        {
+            probe.LastFailure = request.Message ?? request.Result!.Error ?? "no answer";
+            if (request.Result is not { IsSuccess: true } result) return;
+            if (now > probe.ServedAt) probe.ServedAt = now;
+            probe.Check?.Invoke(result);
+        };
+        context.After(s_period, () => Send(probe, turn + 1));
+    }
+
+    private void CheckLease(CommandResult result)
+    {
+        if (LeaseKeepAliveResponse.Parser.ParseFrom(result.Payload.Span).TTL <= 0 && faults.LackedMajorityAt is null)
+            context.Report("HoldersKeepTheirLeases", $"a lease of {TtlSeconds} s has expired although it was renewed");
+    }
+
+    private sealed record Probe(string Guarantee, string Name, Func<SimulatedNode, SimulatedRequest> Send, Func<TimeSpan?> GetExcusedAt)
+    {
+        public Action<CommandResult>? Check { get; init; }
+
+        /// <summary>When the newest successful request was sent.</summary>
+        public TimeSpan ServedAt { get; set; }
+
+        public string LastFailure { get; set; } = "no answer";
+    }
+}
