@@ -89,6 +89,20 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
         }
     }
 
+    /// <summary>A member with a full disk sends its clients away. The other one must then answer, within the same time.</summary>
+    private async Task SendAsync(NodeConnection node, IMessage request, CancellationToken stop)
+    {
+        try
+        {
+            await node.SendAsync(request, stop);
+        }
+        catch (RpcException refusal) when (refusal.StatusCode == StatusCode.Unavailable)
+        {
+            if (!await node.HasProblemAsync("disk-full", stop) && !await node.HasProblemAsync("withdrawn", stop)) throw;
+            await _nodes.First(other => other != node).SendAsync(request, stop);
+        }
+    }
+
     private async Task RepeatAsync(
         Func<ByteString, IMessage> createRequest, Latencies latencies, string rule, Func<long, bool> isExcused, CancellationToken stop)
     {
@@ -100,7 +114,7 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
             try
             {
                 var request = createRequest(GetKey(number));
-                var call = node.SendAsync(request, stop);
+                var call = SendAsync(node, request, stop);
                 if (request is RangeRequest { Serializable: false } && await WaitsForRoomAsync(call, node, start, stop)) continue;
                 await call;
                 latencies.Add(Stopwatch.GetElapsedTime(start));
