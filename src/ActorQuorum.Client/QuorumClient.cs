@@ -37,6 +37,13 @@ public sealed class QuorumClient : IDisposable
     internal QuorumClient(QuorumClientOptions options, ChannelFactory? channels, Func<IStoreGateway, IStoreGateway>? decorate = null)
     {
         ArgumentNullException.ThrowIfNull(options);
+        if (channels is null && options.Endpoints.Count > 0 && SchedulingContext.Ambient is IClientNetwork network)
+        {
+            options = network.Redirect(options);
+            channels = network.Open;
+            decorate = network.Decorate;
+        }
+
         string[] addresses = [.. options.Endpoints.SelectMany(EndpointAddress.Split).Select(ParseAddress).Distinct()];
         if (addresses.Length == 0)
             throw new ArgumentException("A client needs at least one endpoint, such as 127.0.0.1:2391.", nameof(options));

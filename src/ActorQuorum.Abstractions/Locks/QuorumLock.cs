@@ -94,6 +94,7 @@ public sealed class QuorumLock : IAsyncDisposable
 
     private async Task<bool> ReleaseCoreAsync(CancellationToken cancellationToken)
     {
+        ILockObserver.Current?.OnReleased(this);
         await _lostRegistration.DisposeAsync().AnyContext();
         return !_lost.IsCancellationRequested && _session.Lease.IsValid
             && await _session.DeleteAsync(_key, cancellationToken).AnyContext();

@@ -159,11 +159,17 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         // Timers are limited to 49 days, so treat a longer wait as infinite.
         if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
         var bytes = ByteString.CopyFromUtf8(name);
-        return bytes.Length <= MaxNameBytes
-            ? RepeatAsync(name, bytes, sharing, wait, cancellationToken)
-            : throw new ArgumentException(
+        if (bytes.Length > MaxNameBytes)
+        {
+            throw new ArgumentException(
                 $"A lock name can have at most {MaxNameBytes} bytes in UTF-8, but this one has {bytes.Length}: {name[..40]}...",
                 nameof(name));
+        }
+
+        var follow = ILockObserver.Current?.OnRequested(name);
+        var acquiring = RepeatAsync(name, bytes, sharing, wait, cancellationToken);
+        follow?.Invoke(acquiring);
+        return acquiring;
     }
 
     private async Task<QuorumLock?> RepeatAsync(

@@ -52,6 +52,25 @@ internal static class Scheduler
         ? Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
         : Task.FromResult(work());
 
+    /// <summary>Runs work outside the caller's synchronization context, and blocks for its result.</summary>
+    public static T Wait<T>(Func<Task<T>> work)
+    {
+        var task = Run(work);
+        Context?.Block(task);
+        return task.GetAwaiter().GetResult();
+    }
+
+    /// <summary>Blocks until a task has ended, and returns false after the timeout.</summary>
+    public static bool TryWait(Task task, TimeSpan timeout)
+    {
+        if (Context is not { } context) return Task.WaitAny([task], timeout) == 0;
+        context.Block(Task.WhenAny(task, Task.Delay(timeout, context.Time)));
+        return task.IsCompleted;
+    }
+
+    /// <inheritdoc cref="SchedulingContext.Stabilize"/>
+    public static string Stabilize(string id) => SchedulingContext.Ambient?.Stabilize(id) ?? id;
+
     /// <summary>Blocks until an object is disposed.</summary>
     public static void Dispose(IAsyncDisposable disposable)
     {

@@ -20,6 +20,17 @@ internal abstract class SchedulingContext : SynchronizationContext
 
     public abstract ulong NewId();
 
+    /// <summary>Replaces a random id from another library with one that is the same in each run.</summary>
+    public virtual string Stabilize(string id) => id;
+
+    /// <summary>Adds a line to the report of a failed run.</summary>
+    public virtual void Note(string text)
+    {
+    }
+
+    /// <summary>Returns when a task has ended. Everything else runs meanwhile.</summary>
+    public virtual void Block(Task task) => throw new InvalidOperationException("this simulated process cannot block");
+
     /// <summary>Cancels a source. Tasks that wait for its token continue later.</summary>
     public abstract void Cancel(CancellationTokenSource source);
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using ActorQuorum.AkkaHosting.Discovery;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Akka.Actor;
 using Akka.Configuration;
@@ -43,7 +44,7 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
 
     private async Task<StorePage> ReadAsync(string service, TimeSpan timeout)
     {
-        using var deadline = new CancellationTokenSource(timeout);
+        using var deadline = new CancellationTokenSource(timeout, Scheduler.Time);
         try
         {
             var range = StoreRange.StartingWith(ServiceEndpoint.GetPrefix(service));

@@ -66,7 +66,9 @@ internal sealed class ActorGates : ActorProducerPluginBase, IExtension
             catch (MissingFieldException error)
             {
                 throw new NotSupportedException(
-                    "With this version of Akka.NET, a singleton could handle old messages after a pause. Upgrade ActorQuorum.", error);
+                    $"With Akka {typeof(Mailbox).Assembly.GetName().Version}, a singleton could handle old messages after a pause. "
+                    + "Upgrade ActorQuorum.",
+                    error);
             }
 
             return gates;

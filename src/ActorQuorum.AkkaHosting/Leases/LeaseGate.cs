@@ -1,3 +1,4 @@
+using System.Reflection;
 using ActorQuorum.AkkaHosting.Gates;
 using ActorQuorum.Locks;
 using Akka.Actor;
@@ -37,8 +38,23 @@ internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvid
     private bool IsLost => !heldLock.IsHeld && !_isReleased;
 
     /// <summary>Returns the actor that runs on this thread, if it is a singleton manager or a shard.</summary>
-    public static ActorCell? FindOwner() =>
-        InternalCurrentActorCellKeeper.Current is { Props.Type.FullName: SingletonManager or Shard } cell ? cell : null;
+    /// <exception cref="NotSupportedException">Akka has renamed one of these classes.</exception>
+    public static ActorCell? FindOwner()
+    {
+        if (InternalCurrentActorCellKeeper.Current is not { } cell) return null;
+        if (cell.Props.Type.FullName is SingletonManager or Shard) return cell;
+        RequireKnownOwners(cell.Props.Type.Assembly);
+        return null;
+    }
+
+    internal static void RequireKnownOwners(Assembly library)
+    {
+        var name = library.GetName();
+        var expected = name.Name switch { "Akka.Cluster.Tools" => SingletonManager, "Akka.Cluster.Sharding" => Shard, _ => null };
+        if (expected is null || library.GetType(expected) is not null) return;
+        throw new NotSupportedException(
+            $"{name.Name} {name.Version} lacks {expected}, so an actor could work after it has lost its lease. Upgrade ActorQuorum.");
+    }
 
     /// <summary>The manager sends only the termination message to its singleton.</summary>
     public override bool IsLastMessage(IActorRef? sender) => _isSingleton && Owner.Equals(sender) && IsLost;

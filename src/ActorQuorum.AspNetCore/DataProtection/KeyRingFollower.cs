@@ -1,3 +1,4 @@
+using ActorQuorum.Scheduling;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.KeyManagement.Internal;
 using Microsoft.Extensions.Hosting;
@@ -25,7 +26,7 @@ internal sealed class KeyRingFollower(
 
                 // A use of an expired ring takes an earlier result, or only begins to read the new one. That must not be a user's request.
                 for (ring.GetCurrentKeyRing(); !manager.IsRead; ring.GetCurrentKeyRing())
-                    await Task.Delay(s_pause, stoppingToken).ConfigureAwait(false);
+                    await Task.Delay(s_pause, Scheduler.Time, stoppingToken).ConfigureAwait(false);
             }
             catch (Exception error) when (!stoppingToken.IsCancellationRequested)
             {

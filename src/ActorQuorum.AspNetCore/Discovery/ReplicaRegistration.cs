@@ -1,4 +1,5 @@
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
@@ -15,7 +16,7 @@ internal sealed class ReplicaRegistration(
 {
     private static readonly TimeSpan s_healthPeriod = TimeSpan.FromSeconds(2);
 
-    private readonly Bytes _key = $"{ServiceKeys.GetPrefix(service)}{Guid.NewGuid()}";
+    private readonly Bytes _key = ServiceKeys.GetPrefix(service) + Scheduler.Stabilize($"{Guid.NewGuid()}");
     private readonly CancellationTokenSource _stop = new();
     private Task? _running;
 
@@ -30,7 +31,9 @@ internal sealed class ReplicaRegistration(
             return Task.CompletedTask;
         if (options.HealthChecks is not null && health is null)
             throw new InvalidOperationException("QuorumRegistrationOptions.HealthChecks needs services.AddHealthChecks().");
-        var addresses = OwnAddresses.Select(options, server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? []);
+        // A simulated program has no server.
+        string[] otherwise = Scheduler.ProcessName is { } name ? [$"http://{name}:{options.Port ?? 80}"] : [];
+        var addresses = OwnAddresses.Select(options, server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? otherwise);
         _running = Task.Run(() => RunAsync(string.Join(' ', addresses.Select(address => address.AbsoluteUri))), CancellationToken.None);
         return Task.CompletedTask;
     }
@@ -40,8 +43,9 @@ internal sealed class ReplicaRegistration(
     {
         if (Interlocked.Exchange(ref _running, null) is not { } running) return;
         await _stop.CancelAsync().ConfigureAwait(false);
-        await running.WaitAsync(store.Leases.LeaveTimeout, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await Task.Delay(options.LeaveDelay, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await running.WaitAsync(store.Leases.LeaveTimeout, Scheduler.Time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(options.LeaveDelay, Scheduler.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -71,7 +75,7 @@ internal sealed class ReplicaRegistration(
         {
             if (await IsHealthyAsync().ConfigureAwait(false) == isHealthy) return !_stop.IsCancellationRequested;
             var pause = options.HealthChecks is null ? Timeout.InfiniteTimeSpan : s_healthPeriod;
-            await Task.Delay(pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(pause, Scheduler.Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return false;
@@ -81,15 +85,15 @@ internal sealed class ReplicaRegistration(
     private async Task<bool> IsHealthyAsync()
     {
         if (options.HealthChecks is null) return true;
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        limit.CancelAfter(options.TimeToLive);
+        using var timeout = new CancellationTokenSource(options.TimeToLive, Scheduler.Time);
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, timeout.Token);
         var checking = health!.CheckHealthAsync(options.HealthChecks, limit.Token).WaitAsync(limit.Token);
         await ((Task)checking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (checking.Exception is { } error) log.LogError(error, "Cannot check the health of this replica of {Service}", service);
         return checking.IsCompletedSuccessfully && (await checking.ConfigureAwait(false)).Status != HealthStatus.Unhealthy;
     }
 
-    private LeasedKey CreateKey(string addresses) => new(store, _key, addresses, options.TimeToLive, TimeProvider.System)
+    private LeasedKey CreateKey(string addresses) => new(store, _key, addresses, options.TimeToLive, Scheduler.Time)
     {
         Stored = () => log.LogInformation("This replica of {Service} is registered at {Addresses}", service, addresses),
         Lost = () => log.LogWarning("This replica of {Service} has lost its registration, and will renew it", service),

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
@@ -11,13 +12,12 @@ namespace ActorQuorum.GenericHost;
 /// </summary>
 internal static class FollowerProbeLogger
 {
-    private const string HealthService =
-        "Microsoft.Extensions.Diagnostics.HealthChecks.DefaultHealthCheckService, Microsoft.Extensions.Diagnostics.HealthChecks";
-
     public static void AddTo(IServiceCollection services)
     {
-        // The type is internal. If .NET renames it, or the program is native, the entries keep their level.
-        if (!RuntimeFeature.IsDynamicCodeSupported || Type.GetType(HealthService) is not { } service) return;
+        // In a native program, the entries keep their level.
+        if (!RuntimeFeature.IsDynamicCodeSupported) return;
+        var registered = new ServiceCollection().AddHealthChecks().Services.First(added => added.ServiceType == typeof(HealthCheckService));
+        if (registered.ImplementationType is not { } service) return;
         services.TryAddSingleton(typeof(ILogger<>).MakeGenericType(service), typeof(Lowering<>).MakeGenericType(service));
     }
 

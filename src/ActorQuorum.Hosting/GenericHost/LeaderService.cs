@@ -1,4 +1,5 @@
 using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -33,7 +34,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     {
         _services = services;
         _log = services.GetRequiredService<ILogger<LeaderService<T>>>();
-        _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+        _time = services.GetService<TimeProvider>() ?? Scheduler.Time;
         var quorum = services.GetRequiredService<HostedQuorum>();
         if (lockName is null && quorum.Node is { } node)
         {

@@ -1,4 +1,5 @@
 using ActorQuorum.Copies;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
@@ -43,7 +44,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     {
         // A listener of this provider can call Reload.
         if (_copy is not { } copy) Start();
-        else if (!_showing.IsHeldByCurrentThread && Task.Run(copy.ReadAgainAsync).Wait(s_maxReload)) Show(copy);
+        else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
     }
 
     /// <summary>Ends the provisional time. If the cluster was replaced, the next start uses the host's client.</summary>
@@ -63,7 +64,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
         var copy = _copy = new(store, StoreRange.StartingWith(prefix));
         try
         {
-            Task.Run(() => copy.LoadAsync(patience)).GetAwaiter().GetResult();
+            Scheduler.Wait(() => copy.LoadAsync(patience));
             Show(copy);
         }
         catch (QuorumException error) when (!isOptional)

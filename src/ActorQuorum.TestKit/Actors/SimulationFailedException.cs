@@ -12,4 +12,7 @@ public sealed class SimulationFailedException : Exception
 
     /// <summary>The seed that replays the failure.</summary>
     public long Seed { get; }
+
+    /// <summary>What has happened, without the seed and the events.</summary>
+    internal string? Description { get; init; }
 }

@@ -1,9 +1,9 @@
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Cluster.Programs;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Configuration;
 using Akka.Event;
 
@@ -14,11 +14,10 @@ public sealed class ProgramContext
 {
     private readonly UserProcess _process;
 
-    internal ProgramContext(UserProcess process, ClientLink link)
+    internal ProgramContext(UserProcess process)
     {
         _process = process;
-        Client = new Entrance(process.Host.Cluster, EntranceKind.Direct)
-            .Connect(link, () => process.Process, decorate: gateway => new UserGateway(gateway, process));
+        Client = process.Library.CreateClient();
     }
 
     /// <summary>The program's name.</summary>
@@ -42,10 +41,25 @@ public sealed class ProgramContext
     /// <inheritdoc cref="SimulatedCluster.Random"/>
     public Random Random => _process.Host.Cluster.Random;
 
+    /// <summary>The services of the program's host, from the package ActorQuorum.TestKit.Hosting.</summary>
+    /// <exception cref="InvalidOperationException">The program has built no host.</exception>
+    public IServiceProvider Services
+    {
+        get => field ?? throw new InvalidOperationException($"{Name} has no host yet: use StartHost, and run until it IsCompleted");
+        internal set;
+    }
+
+    internal UserProcess Process => _process;
+
     /// <summary>Creates a local actor system that runs in virtual time, and pauses and crashes with this process.</summary>
     /// <param name="config">Akka's settings. The simulator overrides those for threads, time, logging and remoting.</param>
     /// <returns>The actor system.</returns>
-    public ActorSystem CreateActorSystem(Config? config = null) => _process.CreateActorSystem(config);
+    public ActorSystem CreateActorSystem(Config? config = null) => _process.Actors.Create(config, []);
+
+    /// <inheritdoc cref="CreateActorSystem(Config)"/>
+    /// <param name="config">Akka's settings. The simulator overrides those for threads, time, logging and remoting.</param>
+    /// <param name="setups">Further setups. With <c>new QuorumSetup(program.Store)</c>, actors can persist in the cluster.</param>
+    public ActorSystem CreateActorSystem(Config? config, params Setup[] setups) => _process.Actors.Create(config, setups);
 
     /// <summary>Writes a line to the cluster's log, and to the last events that a failed seed prints.</summary>
     /// <param name="text">The line.</param>
@@ -54,6 +68,6 @@ public sealed class ProgramContext
         var host = _process.Host;
         if (!host.Thread.CheckCurrent()) return;
         host.Cluster.Simulation.Trace.AddUnhashed(host.Cluster.Now, $"{Name}: {text}");
-        host.Log.Publish(new Info(Name, typeof(SimulatedProgram), text));
+        host.Log(Name, new Info(Name, typeof(SimulatedProgram), text));
     }
 }

@@ -8,16 +8,24 @@ namespace ActorQuorum.TestKit.Cluster;
 public sealed partial class SimulatedCluster
 {
     private readonly List<SimulatedProgram> _programs = [];
-    private ProgramHost? _programHost;
+    private SimulatedProgram? _testProgram;
+    private UserHost? _userHost;
+
+    /// <summary>The first 20 slips of programs that can hide a bug, such as a real timer. A <c>FaultSearch</c> fails on them.</summary>
+    public IReadOnlyList<string> Warnings => _userHost?.Warnings ?? [];
 
     internal SimulatedServers Servers => field ??= new(this);
 
-    private ProgramHost ProgramHost => _programHost ??= new(this) { HasUserCode = true };
+    internal UserHost UserHost => _userHost ??= new(this);
 
-    private IEnumerable<string> Names => _nodes.Select(node => node.Name).Concat(_programs.Select(program => program.Name));
+    internal bool HasUserCode => _userHost is not null;
+
+    internal IReadOnlyList<SimulatedProgram> Programs => _programs;
+
+    internal IEnumerable<string> Names => _nodes.Select(node => node.Name).Concat(_programs.Select(program => program.Name));
 
     /// <summary>It is not among the programs, so no fault can name it.</summary>
-    private SimulatedProgram TestProgram => field ??= new(ProgramHost, "test", main: null);
+    private SimulatedProgram TestProgram => _testProgram ??= new(UserHost, "test", main: null);
 
     /// <summary>Starts a process on a machine of its own, with a client of this cluster. It works while the cluster runs.</summary>
     /// <param name="name">The name for partitions and traces: up to 64 letters, digits and dashes.</param>
@@ -28,9 +36,9 @@ public sealed partial class SimulatedCluster
     public SimulatedProgram StartProgram(string name, Func<ProgramContext, Task>? main = null)
     {
         if (Names.Contains(name)) throw new ArgumentException($"the name '{name}' is in use: choose another one", nameof(name));
-        var program = new SimulatedProgram(ProgramHost, name, main);
-        TraceFault($"start {name}");
+        var program = new SimulatedProgram(UserHost, name, main);
         _programs.Add(program);
+        TraceFault($"start {name}");
         return program;
     }
 
@@ -92,7 +100,16 @@ public sealed partial class SimulatedCluster
     public void Crash(SimulatedProgram program)
     {
         BeginFault(program, "crash");
-        program.Process.Crash();
+        program.Current.Crash();
+    }
+
+    /// <summary>Asks a program's host to stop, like SIGTERM. It stops while the cluster runs. Any other program ends at once.</summary>
+    /// <param name="program">The program.</param>
+    public void Stop(SimulatedProgram program)
+    {
+        BeginFault(program, "stop");
+        if (program.Current.RequestStop is { } request) program.Current.Start(request);
+        else program.Current.Crash();
     }
 
     /// <summary>Starts a crashed program again, with a new client.</summary>

@@ -8,6 +8,7 @@ using ActorQuorum.TestKit.Cluster.Recording;
 using ActorQuorum.TestKit.Events;
 using ActorQuorum.TestKit.Invariants;
 using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Timelines;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -129,11 +130,7 @@ public sealed partial class SimulatedCluster
     /// <summary>Runs the cluster for the specified time.</summary>
     /// <param name="duration">The virtual time to run.</param>
     /// <exception cref="SimulationFailedException">A program has failed.</exception>
-    public void RunFor(TimeSpan duration)
-    {
-        _simulation.RunFor(duration);
-        _programHost?.ThrowIfLeft();
-    }
+    public void RunFor(TimeSpan duration) => TryRunUntil(static () => false, duration);
 
     /// <summary>Runs until a condition is true.</summary>
     /// <param name="condition">The condition. It is checked before each step.</param>
@@ -142,8 +139,7 @@ public sealed partial class SimulatedCluster
     /// <exception cref="TimeoutException">The condition was not true in time.</exception>
     public void RunUntil(Func<bool> condition, string what, double withinSeconds = 10)
     {
-        var isReached = _simulation.RunUntil(condition, TimeSpan.FromSeconds(withinSeconds));
-        _programHost?.ThrowIfLeft();
+        var isReached = TryRunUntil(condition, TimeSpan.FromSeconds(withinSeconds));
         if (!isReached) throw new TimeoutException($"not within {withinSeconds} virtual seconds: {what} (seed {Seed})\n{Describe()}");
     }
 
@@ -173,14 +169,22 @@ public sealed partial class SimulatedCluster
     public string Describe() => string.Join(
         '\n',
         _nodes.Select(node => node.SoloNode is { } soloNode ? $"{Describe(soloNode)}, solo" : Describe(node))
-            .Concat(_programs.Select(program => program.Describe())));
+            .Concat(_programs.Select(program => program.Describe()))
+            .Concat(_testProgram?.Current.Story.Open.Any() == true ? [_testProgram.Describe()] : [])
+            .Concat(Warnings.Select(warning => $"warning: {warning}")));
+
+    /// <inheritdoc cref="Simulation.RunUntil"/>
+    internal bool TryRunUntil(Func<bool> isReached, TimeSpan within) =>
+        _userHost?.RunUntil(isReached, within) ?? _simulation.RunUntil(isReached, within);
 
     /// <summary>Records a fault, or its end, in the trace.</summary>
     internal void TraceFault(FormattableString what)
     {
         // A fault can wake a program before the next step, on the thread that now runs the test.
         _simulation.ThreadId = Environment.CurrentManagedThreadId;
-        _simulation.Trace.Add(Now, TraceKind.Fault, FormattableString.Invariant(what));
+        var text = FormattableString.Invariant(what);
+        _simulation.Trace.Add(Now, TraceKind.Fault, text);
+        _simulation.Timeline.Note(Now, StoryKind.Note, "test", text);
     }
 
     private static MemberContact CreateContact(int number) => new($"n{number}", $"n{number}:1", $"n{number}:2");

@@ -9,12 +9,14 @@ namespace ActorQuorum.TestKit.Cluster;
 /// <summary>A process that runs your code beside a <see cref="SimulatedCluster"/>. The cluster can cut it off, pause or crash it.</summary>
 public sealed partial class SimulatedProgram
 {
-    private readonly ProgramHost _host;
+    private const int MaxDescribed = 10;
+
+    private readonly UserHost _host;
     private readonly Func<ProgramContext, Task>? _main;
     private UserProcess _process;
     private ProgramContext _context;
 
-    internal SimulatedProgram(ProgramHost host, string name, Func<ProgramContext, Task>? main)
+    internal SimulatedProgram(UserHost host, string name, Func<ProgramContext, Task>? main)
     {
         ArgumentNullException.ThrowIfNull(name);
         if (!ValidName().IsMatch(name))
@@ -33,11 +35,13 @@ public sealed partial class SimulatedProgram
     public bool IsRunning => !Process.IsStopped;
 
     /// <summary>Whether the main function has returned since the last start.</summary>
-    public bool IsCompleted { get; private set; }
+    public bool IsCompleted => _process.IsCompleted;
 
     internal ClientLink Link { get; }
 
     internal SimulatedProcess Process => _process.Process;
+
+    internal UserProcess Current => _process;
 
     /// <summary>Runs async code in this process, and advances the time until that code ends.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
@@ -61,33 +65,34 @@ public sealed partial class SimulatedProgram
     [MemberNotNull(nameof(_process), nameof(_context))]
     internal void Start()
     {
-        IsCompleted = false;
-        _process = new(_host, Name);
-        _context = new(_process, Link);
+        _process = new(_host, Name, Link);
+        _context = new(_process);
         _process.Start(() => _ = RunMainAsync());
     }
 
     internal string Describe() =>
         !IsRunning ? $"{Name} stopped"
         : _host.Cluster.Now < Process.PausedUntil ? $"{Name} paused"
+        : _process.Story.Open.Any() ? $"{Name} {string.Join(", and ", _process.Story.Open.Take(MaxDescribed))}"
         : IsCompleted ? $"{Name} completed"
-        : $"{Name} awaits a task (a delay or timeout without program.Time never ends)";
+        : $"{Name} awaits a task";
 
     [GeneratedRegex(@"^[a-zA-Z0-9][a-zA-Z0-9-]{0,63}\z")]
     private static partial Regex ValidName();
 
     private async Task RunMainAsync()
     {
+        var process = _process;
         try
         {
             if (_main is not null) await _main(_context);
-            IsCompleted = true;
+            process.IsCompleted = true;
         }
 #pragma warning disable CA1031 // The end of the step throws it to the test.
         catch (Exception error)
 #pragma warning restore CA1031
         {
-            Process.Lifetime.Fail(error);
+            process.Fail(error);
         }
     }
 
@@ -102,7 +107,7 @@ public sealed partial class SimulatedProgram
         _process.Start(() => started = StartAsync());
         _host.Cluster.RunUntil(
             () => started is { IsCompletedSuccessfully: false } or { Result.IsCompleted: true },
-            $"the code in the program '{Name}' ends. Its delays and timeouts need program.Time", withinSeconds);
+            $"the code in the program '{Name}' ends", withinSeconds);
         return started!.GetAwaiter().GetResult();
 
         async Task<TTask> StartAsync() => work(_context);

@@ -1,5 +1,6 @@
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Timelines;
 using Akka.Actor;
 
 namespace ActorQuorum.TestKit.Events;
@@ -16,6 +17,7 @@ internal sealed class Subscriptions(Simulation simulation)
     public void OnRoleChanged(RoleChange change)
     {
         simulation.Trace.AddUnhashed(simulation.Now, $"Role {change.Node} {change.From} → {change.To} term {change.Term}");
+        simulation.Timeline.Note(simulation.Now, StoryKind.Note, change.Node, $"{change.From} → {change.To} in term {change.Term}");
         Publish(change);
     }
 

@@ -1,12 +1,54 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.TestKit.Runtime;
 using Akka.Actor;
 using Akka.Dispatch;
+using Akka.Util;
 
 namespace ActorQuorum.TestKit.Processes;
 
-/// <summary>Reads the state of a mailbox, which Akka does not expose.</summary>
+/// <summary>Reaches the state that Akka does not expose.</summary>
 internal static class AkkaInternals
 {
+    private static readonly Lazy<ThreadLocal<Random>> s_random =
+        new(() => (ThreadLocal<Random>)PrivateMembers.GetField(typeof(ThreadLocalRandom), "_rng").GetValue(null)!);
+
+    /// <summary>The source of random routers and backoffs.</summary>
+    public static ThreadLocal<Random> Random => s_random.Value;
+
+    /// <exception cref="NotSupportedException">This version of Akka lacks a member.</exception>
+    public static void Check(ActorSystem system)
+    {
+        var mailbox = system.Mailboxes.DeadLetterMailbox;
+        try
+        {
+            _ = (Actor(mailbox), IsSuspended(mailbox), IsClosed(mailbox));
+        }
+        catch (MissingMemberException missing)
+        {
+            throw PrivateMembers.Lacks(typeof(Mailbox), $"a member ({missing.Message})");
+        }
+    }
+
+    public static bool SupervisesStreams(IRunnable work) =>
+        work is Mailbox mailbox && Actor(mailbox)?.Props?.Type.Name == "StreamSupervisor";
+
+    /// <summary>Returns the names of the stages that a mailbox's actor runs, if it belongs to a stream.</summary>
+    public static IEnumerable<string>? FindStages(IRunnable work)
+    {
+        if (work is not Mailbox mailbox || Actor(mailbox)?.Props is not { Type.Namespace: "Akka.Streams.Implementation.Fusing" } props)
+            return null;
+        return Read();
+
+        IEnumerable<string> Read()
+        {
+            var shell = props.Arguments.FirstOrDefault() ?? throw PrivateMembers.Lacks(props.Type, $"the argument of {props.Type.Name}");
+            var graph = PrivateMembers.GetField(shell.GetType(), "_assembly").GetValue(shell)!;
+            foreach (var stage in (object[])PrivateMembers.GetField(graph.GetType(), "Stages").GetValue(graph)!)
+                if (stage.GetType().Assembly == props.Type.Assembly)
+                    yield return stage.GetType().Name.Split('`')[0];
+        }
+    }
+
     /// <summary>Returns the path of the actor that owns a mailbox, or null if the work item is not a mailbox.</summary>
     public static ActorPath? FindPath(IRunnable? work) => work is Mailbox mailbox ? Actor(mailbox)?.Self.Path : null;
 

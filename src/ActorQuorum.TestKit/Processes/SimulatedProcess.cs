@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit.Processes;
 /// </summary>
 internal sealed class SimulatedProcess
 {
-    private static readonly Config Simulated = ConfigurationFactory.ParseString($$"""
+    public static readonly Config Simulated = ConfigurationFactory.ParseString($$"""
         akka {
           loggers = [], loglevel = OFF, stdout-loglevel = OFF, log-dead-letters = off
           actor.provider = local
@@ -66,10 +66,15 @@ internal sealed class SimulatedProcess
         System = extraSetup is null
             ? ActorSystem.Create(name, settings ?? Settings)
             : ActorSystem.Create(name, ActorSystemSetup.Create(settings ?? Settings, extraSetup));
+        AkkaInternals.Check(System);
     }
 
     /// <summary>The process that is running on this thread, or null.</summary>
-    internal static SimulatedProcess? Running => s_current;
+    internal static SimulatedProcess? Running
+    {
+        get => s_current;
+        set => s_current = value;
+    }
 
     /// <summary>The process for which Akka creates an executor or a scheduler.</summary>
     internal static SimulatedProcess Current =>
@@ -105,7 +110,7 @@ internal sealed class SimulatedProcess
     /// <summary>Why the process stopped itself, or null.</summary>
     public Exception? Failure => Lifetime.Failure;
 
-    private static string ExecutorName =>
+    public static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
     public ActorHost CreateContext(int turnLimit, Func<string, DiskLatency> latency) =>
@@ -167,6 +172,7 @@ internal sealed class SimulatedProcess
     {
         if (IsStopped) return;
         var until = _simulation.Now < _stall.Until && AkkaInternals.FindPath(mailbox) == _stall.Actor ? _stall.Until : PausedUntil;
+        if (_blockedUntil > until) until = _blockedUntil;
         if (_simulation.Now < until)
         {
             _simulation.After(until - _simulation.Now, () => RunMailbox(mailbox));

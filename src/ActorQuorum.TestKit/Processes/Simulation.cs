@@ -1,4 +1,5 @@
 using ActorQuorum.Core;
+using ActorQuorum.TestKit.Timelines;
 using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit.Processes;
@@ -21,6 +22,10 @@ internal sealed class Simulation(ulong seed)
     public TimeSpan Now { get; private set; }
 
     public SimulationTrace Trace { get; } = new();
+
+    public bool HasReadyActors => _ready.Count > 0;
+
+    public Timeline Timeline { get; } = new();
 
     /// <summary>The thread that last drove the simulation. An async test can continue on another one.</summary>
     public int ThreadId { get; set; } = Environment.CurrentManagedThreadId;
@@ -59,7 +64,8 @@ internal sealed class Simulation(ulong seed)
         {
             if (_ready.Count == 0 && (!_events.TryPeek(out _, out var next) || next.Due > deadline))
             {
-                Now = deadline;
+                // A step that blocks can pass the deadline.
+                if (Now < deadline) Now = deadline;
                 return isReached();
             }
 

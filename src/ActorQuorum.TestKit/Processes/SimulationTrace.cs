@@ -54,7 +54,17 @@ internal sealed class SimulationTrace
         Mix((ulong)c);
         Mix((ulong)d);
         Mix((ulong)e);
-        if (Writer is not null) AddUnhashed(now, string.Create(CultureInfo.InvariantCulture, $"{kind} {a:x} {b} {c} {d} {e}"));
+        if (Writer is not null) AddUnhashed(now, Describe());
+
+        string Describe() => kind switch
+        {
+            TraceKind.Turn => $"Turn of an actor on node {a}, with {b} messages waiting",
+            TraceKind.Timer when a == 0 => $"Timer in a program",
+            TraceKind.Timer => $"Timer on node {a}",
+            TraceKind.Delivery => $"Delivery from node {b} to node {a}",
+            TraceKind.Disk => $"Disk of node {a} has {(b == 0 ? "written" : "flushed")}",
+            _ => $"{kind} of node {a}: term {b}, role {c}, last index {d}, commit index {e}",
+        };
     }
 
     public void Add(TimeSpan now, TraceKind kind, string text)

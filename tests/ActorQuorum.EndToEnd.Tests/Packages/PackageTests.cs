@@ -55,7 +55,7 @@ public sealed class PackageTests : IDisposable
 
         var output = await DotnetAsync("test", project, "-p:NuGetAudit=false", "-p:RunAnalyzers=false");
 
-        output.ShouldMatch("Failed: +0, Passed: +5,");
+        output.ShouldMatch("Failed: +0, Passed: +6,");
         Directory.Exists(In($"packages/actorquorum.testkit/{_version}")).ShouldBeTrue();
     }
 

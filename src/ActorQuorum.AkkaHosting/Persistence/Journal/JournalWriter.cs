@@ -3,6 +3,7 @@ using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Persistence;
 
@@ -33,6 +34,7 @@ internal sealed class JournalWriter(
         var (id, writerGuid) = (writes[0].PersistenceId, ((IImmutableList<IPersistentRepresentation>)writes[0].Payload)[0].WriterGuid);
         if (!Array.TrueForAll(writes, write => write.PersistenceId == id))
             throw new NotSupportedException($"A batch of '{id}' contains events of another persistence id. Send them separately.");
+        SchedulingContext.Ambient?.Note($"persists '{id}' up to event {writes[^1].HighestSequenceNr}");
         var highest = Gaps.TakeStoredBefore(id, writerGuid, writes[0].LowestSequenceNr);
 
         List<RecordWrite> records = new(1);

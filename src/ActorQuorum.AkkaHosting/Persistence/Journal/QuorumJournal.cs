@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Persistence;
@@ -172,7 +173,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         }
 
         var limit = _parts.Value.CallTimeout;
-        using var timeout = new CancellationTokenSource(limit);
+        using var timeout = new CancellationTokenSource(limit, Scheduler.Time);
         try
         {
             return await WriteMessagesAsync(adapted, timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);

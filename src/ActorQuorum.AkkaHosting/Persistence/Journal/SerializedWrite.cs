@@ -3,6 +3,7 @@ using System.Text;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Actor;
 using Akka.Persistence;
@@ -30,7 +31,7 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
     {
         var events = new StoredEvent[write.Size];
         HashSet<string>? tags = null;
-        var (count, now, idBytes) = (0, DateTime.UtcNow.Ticks, GetSize(write.PersistenceId));
+        var (count, now, idBytes) = (0, Scheduler.UtcNow.Ticks, GetSize(write.PersistenceId));
         var keyBytes = KeyOverheadBytes + keyPrefixBytes + Math.Min(idBytes, KeyName.MaxBytes);
         var sizeBytes = (5 * keyBytes) + (2 * idBytes);
         foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
@@ -66,7 +67,8 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
         {
             var serialized = Payloads.Serialize(system, payload);
             var timestamp = message.Timestamp == 0 ? now : message.Timestamp;
-            return new(message.SequenceNr, timestamp, message.WriterGuid ?? "", message.Manifest ?? "", tags, serialized);
+            var writer = Scheduler.Stabilize(message.WriterGuid ?? "");
+            return new(message.SequenceNr, timestamp, writer, message.Manifest ?? "", tags, serialized);
         }
         catch (Exception e)
         {

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Akka;
 using Akka.Actor;
@@ -53,9 +54,10 @@ internal sealed class HostedProjection(
 
     private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop)
     {
-        using var meter = new Meter(new MeterOptions(MeterName) { Scope = system });
+        // A meter would keep a simulated process in memory after its crash.
+        using var meter = Scheduler.ProcessName is not null ? null : new Meter(new MeterOptions(MeterName) { Scope = system });
         KeyValuePair<string, object?> tag = new("projection", name);
-        meter.CreateObservableGauge(
+        meter?.CreateObservableGauge(
             "actorquorum.projection.lag", () => new Measurement<double>(process.Lag.TotalSeconds, tag),
             "s", "The age of the oldest event that a worker of this process has not handled.");
         await process.RunAsync(stop).ConfigureAwait(false);

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.Scheduling;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -152,7 +153,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
                 if (!cancellationToken.IsCancellationRequested) _log.Warning("Cannot delete unfinished snapshots now: {0}", e.Message);
             }
 
-            await Task.Delay(period, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(period, Scheduler.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

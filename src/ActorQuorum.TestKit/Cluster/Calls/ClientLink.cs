@@ -14,6 +14,14 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
     /// <summary>Until this time, no packet passes.</summary>
     public TimeSpan CutUntil { get; set; }
 
+    /// <summary>Until this time, requests arrive, but no answer does.</summary>
+    public TimeSpan DeafUntil { get; set; }
+
+    public bool IsDeaf => simulation.Now < DeafUntil;
+
+    /// <summary>The node that got the latest message, or null.</summary>
+    public SimulatedNode? LastNode { get; set; }
+
     /// <summary>Until this time, messages take up to <see cref="MaxSlowLatency"/>, and different calls overtake each other.</summary>
     public TimeSpan SlowUntil { get; set; }
 

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Processes;
 namespace ActorQuorum.TestKit.Cluster.Calls;
 
 /// <summary>One direction of a call. Like TCP, it keeps the order, and holds everything back while packets are dropped.</summary>
-internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess receiver)
+internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess receiver, bool carriesAnswers = false)
 {
     private static readonly TimeSpan s_resendPeriod = TimeSpan.FromMilliseconds(500);
 
@@ -11,13 +11,14 @@ internal sealed class Line(ClientLink link, SimulatedNode node, SimulatedProcess
 
     public void Send(Action arrive)
     {
+        if (!carriesAnswers) link.LastNode = node;
         _underWay.Enqueue(arrive);
         if (_underWay.Count == 1) receiver.After(link.NextLatency(), Deliver);
     }
 
     private void Deliver()
     {
-        if (!link.Reaches(node)) receiver.After(s_resendPeriod, Deliver);
+        if (!link.Reaches(node) || (carriesAnswers && link.IsDeaf)) receiver.After(s_resendPeriod, Deliver);
         else while (_underWay.TryDequeue(out var arrive)) arrive();
     }
 }

@@ -49,7 +49,7 @@ internal sealed class SimulatedCall
     public void Open(SimulatedServer server, string method, Metadata headers, Action onBroken)
     {
         _heardAt = Now;
-        var down = new Line(_link, server.Node, _process);
+        var down = new Line(_link, server.Node, _process, carriesAnswers: true);
         _up = new(_link, server.Node, server.Process);
         _served = new(headers, answer => down.Send(() => Receive(answer)), _reset.Token) { GoAway = () => down.Send(onBroken) };
         _up.Send(() => server.Serve(method, _served, (status, trailers) => down.Send(() => Receive(status, trailers))));
@@ -91,7 +91,7 @@ internal sealed class SimulatedCall
     {
         if (Answers.HasEnded) return;
         var isCut = !_link.Reaches(server.Node);
-        var serverAnswersPings = _entrance.Kind != EntranceKind.Proxy && !isCut && server.Process.PausedUntil <= Now;
+        var serverAnswersPings = _entrance.Kind != EntranceKind.Proxy && !isCut && !_link.IsDeaf && server.Process.PausedUntil <= Now;
         if (serverAnswersPings) _heardAt = Now;
         var isReset = isCut ? _link.ResetsConnections : server.Process.IsStopped;
         if (isReset || Now - _heardAt > s_maxSilence)

@@ -1,38 +1,50 @@
 using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Runtime;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
 /// <summary>Detects code of a simulated program that runs on another thread. Such a run could not be replayed.</summary>
 internal sealed class SimulationThread(Simulation simulation)
 {
-    // The value flows into every task and continuation, and the handler runs on the thread that executes them.
-    private static readonly AsyncLocal<SimulationThread?> s_owner = new(static change => change.CurrentValue?.CheckCurrent());
+    /// <summary>.NET's default host starts these threads. They inherit the program's context, but run none of its code.</summary>
+    private static readonly string?[] s_harmless = ["Console logger queue processing thread", ".NET File Watcher"];
 
-    private ExecutionContext? _context;
+    // The value flows into every task and continuation, and the handler runs on the thread that executes them.
+    private static readonly AsyncLocal<SimulationThread?> s_owner = new(static change =>
+    {
+        if (change.CurrentValue is not { } owner) PoolGuest.OnContextLeft();
+        else if (!owner.IsCurrent && !s_harmless.Contains(Thread.CurrentThread.Name)) owner.CheckCurrent();
+    });
+
     private volatile string? _foreignStack;
 
-    /// <summary>Where a program first ran on another thread, or null.</summary>
+    /// <summary>The name and stack of the first other thread on which a program ran, or null.</summary>
     public string? ForeignStack => _foreignStack;
 
-    /// <summary>Runs a step of a program.</summary>
-    public void Run(Action step)
-    {
-        if (_context is null)
-        {
-            var previous = s_owner.Value;
-            s_owner.Value = this;
-            _context = ExecutionContext.Capture()!;
-            s_owner.Value = previous;
-        }
+    public bool IsCurrent => Environment.CurrentManagedThreadId == simulation.ThreadId;
 
-        ExecutionContext.Run(_context, static step => ((Action)step!)(), step);
-    }
+    /// <summary>Whether the running code stems from a program, on whatever thread.</summary>
+    public bool IsInProgram => s_owner.Value == this;
+
+    public ExecutionContext Context => field ??= CreateContext();
+
+    /// <summary>Runs a step of a program.</summary>
+    public void Run(Action step) => ExecutionContext.Run(Context, static step => ((Action)step!)(), step);
 
     /// <summary>Returns whether this is the simulation's thread. If not, the run fails.</summary>
     public bool CheckCurrent()
     {
-        if (Environment.CurrentManagedThreadId == simulation.ThreadId) return true;
-        _foreignStack ??= Environment.StackTrace;
+        if (IsCurrent) return true;
+        _foreignStack ??= $"'{Thread.CurrentThread.Name ?? "a new Thread"}'\n{Environment.StackTrace}";
         return false;
+    }
+
+    private ExecutionContext CreateContext()
+    {
+        var previous = s_owner.Value;
+        s_owner.Value = this;
+        var context = ExecutionContext.Capture()!;
+        s_owner.Value = previous;
+        return context;
     }
 }

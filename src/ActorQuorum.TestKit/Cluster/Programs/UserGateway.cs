@@ -3,26 +3,26 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>Refuses a call from outside its program. A test would await it forever, because time advances only when it says so.</summary>
+/// <summary>Records a program's calls. It refuses one from outside, which a test would await forever.</summary>
 internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : GatewayDecorator(inner)
 {
     public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return base.ProposeAsync(command, cancellationToken);
+        return owner.Story.Follow(command, base.ProposeAsync(command, cancellationToken));
     }
 
     public override Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return base.QueryAsync(query, consistency, cancellationToken);
+        return owner.Story.Follow(query, base.QueryAsync(query, consistency, cancellationToken), consistency == Consistency.Serializable);
     }
 
     public override IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return base.WatchAsync(keys, fromRevision, kind, cancellationToken);
+        return owner.Story.Follow(keys, fromRevision, base.WatchAsync(keys, fromRevision, kind, cancellationToken));
     }
 
     private void CheckOwner()

@@ -1,51 +1,58 @@
 using ActorQuorum.Scheduling;
-using ActorQuorum.TestKit.Actors;
-using ActorQuorum.TestKit.Cluster.Scripts;
+using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Processes;
-using Akka.Actor;
-using Akka.Configuration;
-using Akka.Event;
+using ActorQuorum.TestKit.Runtime;
+using Akka.Dispatch;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>Runs a user's tasks, timers and actors on the simulation's thread, from one start of a program to its crash.</summary>
+/// <summary>Runs a user's tasks, timers and actors in the simulation, from one start of a program to its end.</summary>
 /// <remarks>
 /// Actors and our libraries run without a synchronization context, because <c>ReceiveAsync</c> must continue in its actor. The user's main
-/// code and timers have one. Work for the thread pool runs at the end of the step that has queued it.
+/// code and timers have one.
 /// </remarks>
 internal sealed class UserProcess
 {
-    private const int MaxTasksInStep = 1_000_000;
-
     private static readonly TimeSpan s_maxTaskDelay = TimeSpan.FromMicroseconds(200);
-    private static readonly Config s_overrides = "akka { loglevel = INFO, coordinated-shutdown.run-by-actor-system-terminate = off }";
-    private static readonly BootstrapSetup s_defaultSettings = SimulatedProcess.CreateSetup(s_overrides, Config.Empty);
 
-    private readonly PoolCapture? _pool = PoolCapture.TryCreate();
-    private readonly Queue<Action> _captured = [];
-    private readonly LibraryContext _library;
     private readonly MainContext _main;
 
-    /// <summary>Stands for the threads outside the pool, which keep the deadlines of leases.</summary>
-    private readonly SimulatedProcess _urgent;
-
-    public UserProcess(ProgramHost host, string name)
+    public UserProcess(UserHost host, string name, ClientLink link)
     {
         Host = host;
         Name = name;
-        _library = new(this);
+        Threads = new(this);
+        Actors = new(this);
+        Story = new(this);
         _main = new(this);
-        Process = new(Simulation, new(Simulation)) { Accepts = _ => host.Thread.CheckCurrent(), RunStep = RunStep, Stepped = EndStep };
-        _urgent = new(Simulation, new(Simulation)) { Host = Process, Accepts = Process.Accepts, RunStep = RunStep, Stepped = EndStep };
+        Process = CreateProcess(within: null);
+        Library = new(this, link, urgent: CreateProcess(within: Process));
     }
 
-    public ProgramHost Host { get; }
+    public UserHost Host { get; }
 
     public string Name { get; }
 
     public SimulatedProcess Process { get; }
 
-    public bool IsCurrent => SchedulingContext.Ambient == _library;
+    public UserThreads Threads { get; }
+
+    public UserActors Actors { get; }
+
+    public ProgramStory Story { get; }
+
+    public LibraryContext Library { get; }
+
+    public bool IsCurrent => SchedulingContext.Ambient == Library;
+
+    /// <summary>Whether the main function has returned.</summary>
+    public bool IsCompleted { get; set; }
+
+    /// <summary>Whether the process works beyond its main function, as a host or an actor system does.</summary>
+    public bool IsService { get; set; }
+
+    /// <summary>Begins a graceful stop, or is null if the program has no host.</summary>
+    public Action? RequestStop { get; set; }
 
     private Simulation Simulation => Host.Cluster.Simulation;
 
@@ -53,74 +60,90 @@ internal sealed class UserProcess
     public void Start(Action work)
     {
         Simulation.ThreadId = Environment.CurrentManagedThreadId;
-        Process.After(TimeSpan.Zero, () => Run(_main, work));
-    }
-
-    public ActorSystem CreateActorSystem(Config? config)
-    {
-        Simulation.Order = AkkaInternals.CompareByPath;
-        var settings = config is null ? s_defaultSettings : SimulatedProcess.CreateSetup(s_overrides, config);
-        var actors = new SimulatedProcess(Simulation, 0, Process.Clock, name: Name, settings: settings)
-        {
-            Host = Process, Accepts = Process.Accepts, RunStep = RunStep, Stepped = EndStep,
-        };
-        actors.System.EventStream.Subscribe(new LogListener(Simulation, actors.System, Host.Log.Publish), typeof(LogEvent));
-        return actors.System;
+        Process.After(TimeSpan.Zero, () => RunAsMain(work));
     }
 
     /// <summary>Runs the user's code within the current step.</summary>
     public void RunAsMain(Action work) => Run(_main, work);
 
-    private void RunStep(Action step)
+    public void Run(SynchronizationContext? context, Action action)
     {
-        _captured.Enqueue(step);
-        for (var count = 0; !Process.IsStopped && _captured.TryDequeue(out var work); count++)
-        {
-            if (count == MaxTasksInStep) Process.Lifetime.Fail(new InvalidOperationException("its tasks never let the time advance"));
-            else if (_pool is null) Run(context: null, work);
-            else _pool.Run(() => Run(context: null, work), _captured);
-        }
-    }
-
-    private void Run(SynchronizationContext? context, Action action)
-    {
+        if (Process.IsStopped) return;
         var previous = SynchronizationContext.Current;
         var previousAmbient = SchedulingContext.Ambient;
         SynchronizationContext.SetSynchronizationContext(context);
-        SchedulingContext.Ambient = _library;
-        Process.Lifetime.Guard(() => Host.Thread.Run(action));
+        SchedulingContext.Ambient = Library;
+        try
+        {
+            Host.Thread.Run(action);
+        }
+#pragma warning disable CA1031 // The end of the step throws it to the test.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            Fail(error);
+        }
+
         SchedulingContext.Ambient = previousAmbient;
         SynchronizationContext.SetSynchronizationContext(previous);
     }
 
-    private void RunLater(Action action)
+    public void RunLater(Action action)
     {
         if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Between(TimeSpan.Zero, s_maxTaskDelay), action);
     }
 
-    private void EndStep()
+    public void Crash()
     {
-        Host.ThrowIfLeft();
-        if (Process.Failure is { } error) throw SeededTest.CreateFailure(Host.Cluster, $"{Name} failed: {error.Message}", error);
+        Threads.HasCrashed.Value = true;
+        Exit();
+    }
+
+    public void Exit()
+    {
+        Process.Crash();
+        Story.OnEnded();
+    }
+
+    /// <summary>Handles an exception that would end a real process.</summary>
+    public void Fail(Exception error)
+    {
+        if (Process.IsStopped) return;
+        if (error is GuaranteeViolationException) Host.Fail(error);
+        else if (UserHost.IsOutage(error) && Host.Supervise?.Invoke(Name) == true) Library.Note($"exits: {error.Message}");
+        else Host.Fail($"{Name} failed: {error.Message}", error);
+        Crash();
+    }
+
+    /// <summary>Reports an exception that a supervisor has only logged. A failed assertion would be lost there.</summary>
+    /// <param name="error">The exception.</param>
+    /// <param name="isOfUser">Whether it counts even without a line of the user, as when a service cannot be constructed.</param>
+    public void OnSupervised(Exception error, bool isOfUser)
+    {
+        if (LostExceptions.IsAllowed(error, Host.Tolerates)) return;
+
+        var root = error.GetBaseException();
+        var site = UserSite.Of(root);
+        if (!isOfUser && !site.HasUserCode) return;
+        Host.Suspect(
+            $"{Name} threw an exception {site}, and it was at most logged: {root.GetType().Name}: {root.Message}\n"
+            + "If a search should allow it, set SearchOptions.Tolerates.",
+            root);
+    }
+
+    private SimulatedProcess CreateProcess(SimulatedProcess? within) =>
+        new(Simulation, new(Simulation)) { Host = within, Accepts = Accepts, RunStep = Threads.RunStep, Stepped = Host.ThrowIfFailed };
+
+    private bool Accepts(IRunnable? mailbox)
+    {
+        if (mailbox is null) return Host.Thread.CheckCurrent();
+        if (!Host.Thread.IsCurrent) return !Host.TryTakeFromTest(() => Process.Execute(mailbox)) && Host.Thread.CheckCurrent();
+        Actors.Inspect(mailbox);
+        return true;
     }
 
     private sealed class MainContext(UserProcess process) : SynchronizationContext
     {
         public override void Post(SendOrPostCallback d, object? state) => process.RunLater(() => process.Run(this, () => d(state)));
-    }
-
-    private sealed class LibraryContext(UserProcess process) : SchedulingContext
-    {
-        public override TimeProvider Time => process.Process.Clock;
-
-        public override TimeProvider UrgentTime => process._urgent.Clock;
-
-        public override string ProcessName => process.Name;
-
-        public override ulong NewId() => process.Host.Random.Next();
-
-        public override void Cancel(CancellationTokenSource source) => process.Run(context: null, source.Cancel);
-
-        public override void Post(SendOrPostCallback d, object? state) => process.RunLater(() => d(state));
     }
 }

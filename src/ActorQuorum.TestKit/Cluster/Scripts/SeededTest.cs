@@ -1,37 +1,101 @@
 using System.Runtime.CompilerServices;
+using ActorQuorum.TestKit.Runtime;
+using ActorQuorum.TestKit.Timelines;
 
 namespace ActorQuorum.TestKit.Cluster.Scripts;
 
 /// <summary>Runs a user's test with one seed, and describes its failure.</summary>
 internal static class SeededTest
 {
+    private const int MaxPrinted = 100;
+
+    private static readonly HashSet<string> s_printed = [];
+
     public static void Run(ulong seed, Func<ulong, SimulatedCluster> start, Action<SimulatedCluster> test)
     {
         ArgumentNullException.ThrowIfNull(start);
-        ArgumentNullException.ThrowIfNull(test);
-        if (test.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false))
-            throw new ArgumentException("the failure of an async test would be lost: pass async code to cluster.Run", nameof(test));
-        var cluster = start(seed);
-        if (cluster.Seed != seed)
-            throw new ArgumentException($"the cluster has the seed {cluster.Seed}: start it with the given seed, {seed}", nameof(start));
+        RequireSynchronous(test);
+        var cluster = Start(seed, start);
         try
         {
             test(cluster);
         }
         catch (Exception cause) when (cause is not SimulationFailedException)
         {
+            WarnOfLostException(cluster);
             throw CreateFailure(cluster, cause.Message, cause);
+        }
+        finally
+        {
+            End(cluster);
+        }
+
+        WarnOfLostException(cluster);
+        if (cluster.HasUserCode && FindDisagreement(cluster) is { } disagreement) cluster.UserHost.Suspect(disagreement);
+    }
+
+    public static void RequireSynchronous(Delegate test)
+    {
+        ArgumentNullException.ThrowIfNull(test);
+        if (test.Method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false))
+            throw new ArgumentException("the failure of an async test would be lost: pass async code to cluster.Run", nameof(test));
+    }
+
+    public static SimulatedCluster Start(ulong seed, Func<ulong, SimulatedCluster> start)
+    {
+        var cluster = start(seed);
+        return cluster.Seed == seed
+            ? cluster
+            : throw new ArgumentException($"the cluster has the seed {cluster.Seed}: start it with the given seed, {seed}", nameof(start));
+    }
+
+    public static void End(SimulatedCluster cluster)
+    {
+        if (cluster.HasUserCode) cluster.UserHost.Resources.ForEach(resource => resource.Dispose());
+    }
+
+    /// <summary>Compares the keys of the running nodes that are equally far. A run with damaged values cannot read all.</summary>
+    public static string? FindDisagreement(SimulatedCluster cluster)
+    {
+        try
+        {
+            return cluster.Nodes.Where(node => node.IsRunning).GroupBy(GetProgress)
+                .Where(equal => equal.DistinctBy(node => node.Digest).Count() > 1)
+                .Select(equal => $"the members {string.Join(", ", equal)} disagree about the keys at revision {equal.Key.Revision}")
+                .FirstOrDefault();
+        }
+        catch (Exception unreadable) when (!cluster.UserHost.IsStrict)
+        {
+            return $"the members' keys cannot be compared: {unreadable.Message}";
         }
     }
 
+    public static (long Index, long Revision) GetProgress(SimulatedNode node) => (node.Actors!.View.State.AppliedIndex, node.Revision);
+
     public static SimulationFailedException CreateFailure(SimulatedCluster cluster, string description, Exception? cause = null)
     {
+        var warnings = cluster.Warnings.Where(warning => !description.Contains(warning, StringComparison.Ordinal));
+        var events = cluster.HasUserCode ? TimelineText.Render(cluster.Simulation.Timeline) : string.Join('\n', cluster.LastEvents);
         var text = FormattableString.Invariant($"""
             seed {cluster.Seed}, after {cluster.Now.TotalSeconds:0.###} s: {description}
-            last events:
-            {string.Join('\n', cluster.LastEvents)}
+            {string.Concat(warnings.Select(warning => $"warning: {warning}\n"))}last events:
+            {events}
             to replay it: SimulatedCluster.Replay({cluster.Seed}, start, test)
             """);
-        return new((long)cluster.Seed, text, cause);
+        return new((long)cluster.Seed, text, cause) { Description = description };
+    }
+
+    /// <summary>Many seeds of a test give the same warning.</summary>
+    public static void PrintOnce(string warning)
+    {
+        lock (s_printed)
+            if (s_printed.Count < MaxPrinted && s_printed.Add(warning))
+                Console.Error.WriteLine($"ActorQuorum.TestKit warning: {warning}");
+    }
+
+    private static void WarnOfLostException(SimulatedCluster cluster)
+    {
+        if (cluster.HasUserCode && cluster.UserHost.Exceptions.FindFirst() is { } lost)
+            cluster.UserHost.Suspect(LostExceptions.Describe(lost));
     }
 }

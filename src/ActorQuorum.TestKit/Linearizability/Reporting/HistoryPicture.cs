@@ -15,28 +15,36 @@ internal static class HistoryPicture
     {
         var layout = new PictureLayout(operations);
         Write(page, $"<svg xmlns='http://www.w3.org/2000/svg' width='{layout.Width}' height='{layout.Height}' role='img'>\n");
-        foreach (var (client, row) in layout.Clients)
+        DrawRows(page, layout, client => FormattableString.Invariant($"client {client}"));
+        foreach (var operation in operations)
         {
-            var y = PictureLayout.Y(row);
-            Write(page, $"<line class='row' x1='0' x2='{layout.Width}' y1='{y - 3}' y2='{y - 3}'/>");
-            Write(page, $"<text class='client' x='4' y='{y + 16}'>client {client}</text>\n");
+            var kind = operation == counterexample.Unplaced ? "bar unplaced" : operation == counterexample.Last ? "bar last"
+                : operation.ReturnEvent is null ? "bar open" : "bar";
+            DrawBar(page, layout, operation, kind, $"#{operation.Number} {operation.Text}");
         }
 
-        foreach (var operation in operations) DrawBar(page, layout, operation, counterexample);
         for (var i = 0; i < counterexample.FurthestOrders.Count; i++) DrawOrder(page, layout, counterexample.FurthestOrders[i], i);
         page.Append("</svg>\n");
     }
 
-    private static void DrawBar(StringBuilder page, PictureLayout layout, ShownOperation operation, Counterexample counterexample)
+    public static void DrawRows(StringBuilder page, PictureLayout layout, Func<int, string> nameClient)
     {
-        var kind = operation == counterexample.Unplaced ? "bar unplaced" : operation == counterexample.Last ? "bar last"
-            : operation.ReturnEvent is null ? "bar open" : "bar";
+        foreach (var (client, row) in layout.Clients)
+        {
+            var y = PictureLayout.Y(row);
+            Write(page, $"<line class='row' x1='0' x2='{layout.Width}' y1='{y - 3}' y2='{y - 3}'/>");
+            Write(page, $"<text class='client' x='4' y='{y + 16}'>{Escape(nameClient(client))}</text>\n");
+        }
+    }
+
+    public static void DrawBar(StringBuilder page, PictureLayout layout, ShownOperation operation, string kind, string label)
+    {
         var (x, y) = (layout.X(operation.CallEvent), PictureLayout.Y(layout.GetRow(operation)));
         var width = layout.X(layout.GetEnd(operation)) - x;
-        var text = Escape($"#{operation.Number} {operation.Text}");
+        var text = Escape(label);
 
         // The nested SVG cuts off text that is too long for its bar.
-        Write(page, $"<svg x='{x:0.#}' y='{y}' width='{width:0.#}' height='{BarHeight}'><title>{text}</title>");
+        Write(page, $"<svg x='{x:0.#}' y='{y}' width='{width:0.#}' height='{BarHeight}' id='e{operation.Number}'><title>{text}</title>");
         Write(page, $"<rect class='{kind}' x='0.5' y='0.5' width='{width - 1:0.#}' height='{BarHeight - 1}' rx='4'/>");
         Write(page, $"<text x='5' y='11'>{text}</text></svg>\n");
     }

@@ -37,16 +37,19 @@ internal static class HtmlReport
 
     public static string Render(LinearizabilityResult result)
     {
-        var page = new StringBuilder();
-        page.Append("<!DOCTYPE html>\n<html lang='en'><head><meta charset='utf-8'/><title>Linearizability</title>\n");
-        page.Append("<style>\n").Append(Style);
+        var style = new StringBuilder();
         for (var i = 0; i < (result.Counterexample?.FurthestOrders.Count ?? 0); i++)
-            Write(page, $"#o{i}:checked ~ .scroll .o{i} {{ display: inline; }} #o{i}:checked ~ .s{i} {{ display: table; }}\n");
-        page.Append("</style></head><body>\n");
+            Write(style, $"#o{i}:checked ~ .scroll .o{i} {{ display: inline; }} #o{i}:checked ~ .s{i} {{ display: table; }}\n");
+        var page = Begin("Linearizability", style.ToString());
         if (result.Counterexample is { } counterexample) WriteBody(page, counterexample);
         else Write(page, $"<h1>{(result.IsLinearizable ? "Linearizable" : "Given up")}</h1><p>{Escape(result.ToString())}</p>\n");
         return page.Append("</body></html>\n").ToString();
     }
+
+    /// <summary>Begins a page with the styles of the picture.</summary>
+    public static StringBuilder Begin(string title, string moreStyle) => new(
+        $"<!DOCTYPE html>\n<html lang='en'><head><meta charset='utf-8'/><title>{Escape(title)}</title>\n"
+        + $"<style>\n{Style}{moreStyle}</style></head><body>\n");
 
     private static void WriteBody(StringBuilder page, Counterexample counterexample)
     {

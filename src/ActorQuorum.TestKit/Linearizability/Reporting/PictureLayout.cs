@@ -13,11 +13,12 @@ internal sealed class PictureLayout
     private readonly int _firstEvent;
     private readonly int _lastEvent;
 
-    public PictureLayout(IReadOnlyList<ShownOperation> operations)
+    public PictureLayout(IReadOnlyList<ShownOperation> operations, IEnumerable<int>? clients = null)
     {
         _firstEvent = operations.Min(o => o.CallEvent);
         _lastEvent = operations.Max(o => o.ReturnEvent ?? o.CallEvent);
-        foreach (var client in operations.GroupBy(o => o.Client).OrderBy(g => g.Key)) AddClient(client.Key, [.. client]);
+        var byClient = operations.ToLookup(o => o.Client);
+        foreach (var client in clients ?? byClient.Select(own => own.Key).Order()) AddClient(client, [.. byClient[client]]);
     }
 
     public List<(int Client, int Row)> Clients { get; } = [];
@@ -76,6 +77,6 @@ internal sealed class PictureLayout
             _rows[operations[i].Number] = RowCount + lane;
         }
 
-        RowCount += freeFrom.Count;
+        RowCount += Math.Max(1, freeFrom.Count);
     }
 }

@@ -11,6 +11,7 @@ internal sealed class ElectionSafety : ClusterInvariant
     {
         if (node.Core.Role != Role.Leader || _leaders.TryAdd(node.Core.Term, node.Name)) return;
         var first = _leaders[node.Core.Term];
-        Require(first == node.Name, $"{first} and {node.Name} both lead term {node.Core.Term}");
+        var cause = node.IsDurable ? "" : ". With storage = memory, a restart of all nodes forgets the terms: use storage = disk";
+        Require(first == node.Name, $"{first} and {node.Name} both lead term {node.Core.Term}{cause}");
     }
 }

@@ -1,0 +1,37 @@
+using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Runtime;
+using Akka.Actor;
+using Akka.Configuration;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorQuorum.TestKit.Hosting;
+
+/// <summary>Gives the actor system of <c>AddAkka</c> the simulator's threads and clock, after the application has configured it.</summary>
+internal static class HostedActors
+{
+    public static void Simulate(IServiceCollection services, UserActors actors)
+    {
+        if (!Wrap<AkkaConfigurationBuilder>(services, create => Override(create()))) return;
+        Wrap<ActorSystem>(services, actors.Adopt);
+    }
+
+    private static AkkaConfigurationBuilder Override(AkkaConfigurationBuilder akka)
+    {
+        var config = akka.Configuration.GetOrElse(Config.Empty);
+        var provider = akka.ActorRefProvider.HasValue ? $"{akka.ActorRefProvider.Value}" : config.GetString("akka.actor.provider", null);
+        return UserActors.FindRefusal(provider) is { } refusal
+            ? throw new NotSupportedException(refusal)
+            : akka.AddHocon(UserActors.CreateOverrides(config), HoconAddMode.Prepend);
+    }
+
+    private static bool Wrap<T>(IServiceCollection services, Func<Func<T>, T> wrap)
+        where T : class
+    {
+        if (services.LastOrDefault(service => service.ServiceType == typeof(T) && !service.IsKeyedService) is not { } added) return false;
+        var create = added.ImplementationFactory
+            ?? throw PrivateMembers.Lacks(typeof(AkkaConfigurationBuilder), $"a factory for {typeof(T).Name}");
+        services[services.IndexOf(added)] = ServiceDescriptor.Singleton(provider => wrap(() => (T)create(provider)));
+        return true;
+    }
+}

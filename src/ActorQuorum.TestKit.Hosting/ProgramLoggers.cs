@@ -1,0 +1,51 @@
+using ActorQuorum.GenericHost;
+using ActorQuorum.LiveSettings;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Programs;
+using Akka.Event;
+using Microsoft.Extensions.Logging;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+
+namespace ActorQuorum.TestKit.Hosting;
+
+/// <summary>Sends a host's log to the simulation. The host and the leader services report a failed service only there.</summary>
+internal sealed class ProgramLoggers(UserProcess process) : ILoggerFactory
+{
+    private static readonly string[] s_supervisors = [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];
+
+    public ILogger CreateLogger(string categoryName) => new Logger(process, categoryName);
+
+    public void AddProvider(ILoggerProvider provider)
+    {
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private sealed class Logger(UserProcess process, string category) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel is >= LogLevel.Information and not LogLevel.None;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (!IsEnabled(logLevel) || process.Process.IsStopped) return;
+            var text = formatter(state, exception);
+            process.Host.Log(process.Name, logLevel switch
+            {
+                LogLevel.Information => new Info(exception, process.Name, typeof(SimulatedProgram), text),
+                LogLevel.Warning => new Warning(exception, process.Name, typeof(SimulatedProgram), text),
+                _ => new Error(exception, process.Name, typeof(SimulatedProgram), text),
+            });
+            if (exception is null) return;
+            var isHost = category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal);
+            if (isHost && logLevel == LogLevel.Critical) process.Fail(exception);
+            else if (isHost || s_supervisors.Any(own => category.StartsWith(own, StringComparison.Ordinal)))
+                process.OnSupervised(exception, isOfUser: true);
+        }
+    }
+}

@@ -1,0 +1,107 @@
+using System.Diagnostics.Metrics;
+using ActorQuorum.Client;
+using ActorQuorum.GenericHost;
+using ActorQuorum.TestKit.Cluster;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+
+namespace ActorQuorum.TestKit.Hosting;
+
+/// <summary>Builds .NET's default host, and replaces its ties to the real process: signals, clock, log and file watchers.</summary>
+internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
+{
+    private TimeSpan _startTimeout;
+    private TimeSpan _stopTimeout;
+
+    public async Task StartAsync(Action<HostApplicationBuilder> register)
+    {
+        var process = program.Process;
+        if (process.RequestStop is not null) throw new InvalidOperationException("a program has one host: start another program");
+        process.IsService = true;
+        var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false", $"--{TestQuorum.Setting}=simulated:2379"]);
+        register(builder);
+        var files = builder.Configuration.Sources.OfType<FileConfigurationSource>().Select(source => source.FileProvider);
+        process.Host.Resources.AddRange(files.Append(builder.Environment.ContentRootFileProvider).OfType<IDisposable>());
+        process.Host.Resources.AddRange(((IConfigurationRoot)builder.Configuration).Providers.OfType<FileConfigurationProvider>());
+        RefuseRealParts(builder.Services);
+        ReplaceRealParts(builder.Services);
+
+        var host = builder.Build();
+        program.Services = host.Services;
+        process.Host.Resources.Add(host.Services.GetRequiredService<IMeterFactory>());
+        using (var timeout = new CancellationTokenSource(_startTimeout, program.Time))
+            await host.StartAsync(timeout.Token).ConfigureAwait(false);
+
+        var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+        process.RequestStop = lifetime.StopApplication;
+        lifetime.ApplicationStopping.Register(() => process.RunLater(() => _ = StopAndExitAsync(host)));
+    }
+
+    public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private static void RefuseRealParts(IServiceCollection services)
+    {
+        if (services.Any(service => service.ServiceType.FullName == "Microsoft.AspNetCore.Hosting.Server.IServer"))
+            throw new NotSupportedException("Kestrel and other web servers cannot be simulated. Register the services without the server.");
+        if (services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode))))
+            throw new NotSupportedException("AddActorQuorum starts a real node. Use AddQuorumClient, which reaches the simulated ones.");
+    }
+
+    /// <summary>The real timer for a handler's lifetime would keep the run in memory, and so hide its lost exceptions.</summary>
+    private static void KeepHttpHandlers(IServiceCollection services)
+    {
+        // The type is public, but this package does not depend on its library.
+        if (Type.GetType("Microsoft.Extensions.Http.HttpClientFactoryOptions, Microsoft.Extensions.Http") is not { } type) return;
+        Action<object> keep = options => type.GetProperty("HandlerLifetime")!.SetValue(options, Timeout.InfiniteTimeSpan);
+        var setup = Activator.CreateInstance(typeof(PostConfigureOptions<>).MakeGenericType(type), null, keep)!;
+        services.AddSingleton(typeof(IPostConfigureOptions<>).MakeGenericType(type), setup);
+    }
+
+    private void ReplaceRealParts(IServiceCollection services)
+    {
+        services.AddSingleton(program).AddSingleton(program.Time).AddSingleton<IHostLifetime>(this);
+        services.RemoveAll<ILoggerProvider>().AddSingleton<ILoggerFactory>(new ProgramLoggers(program.Process));
+        services.TryAddSingleton(program.Client);
+        services.TryAddSingleton(provider => provider.GetRequiredService<QuorumClient>().Store);
+        services.PostConfigure<HostOptions>(options =>
+        {
+            _startTimeout = options.StartupTimeout;
+            _stopTimeout = options.ShutdownTimeout;
+            options.StartupTimeout = Timeout.InfiniteTimeSpan;
+            options.ShutdownTimeout = Timeout.InfiniteTimeSpan;
+        });
+        KeepHttpHandlers(services);
+        HostedActors.Simulate(services, program.Process.Actors);
+    }
+
+    /// <summary>A process that has not stopped within the host's timeout is killed, as by its supervisor.</summary>
+    private async Task StopAndExitAsync(IHost host)
+    {
+        var process = program.Process;
+        using var timeout = new CancellationTokenSource(_stopTimeout, program.Time);
+        try
+        {
+            await host.StopAsync(timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+            await ((IAsyncDisposable)host).DisposeAsync().AsTask().WaitAsync(timeout.Token).ConfigureAwait(false);
+            process.Library.Note("has stopped");
+            process.Exit();
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            process.Library.Note("is killed, because it has not stopped in time");
+            process.Crash();
+        }
+#pragma warning disable CA1031 // It would end a real process.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            process.Fail(error);
+        }
+    }
+}

@@ -1,0 +1,36 @@
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Scripts;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorQuorum.TestKit.Hosting;
+
+/// <summary>Runs an application in a simulated program, with the registrations that it has in production.</summary>
+public static class SimulatedHostExtensions
+{
+    /// <summary>Starts a program that builds and runs a host. It counts as completed once the host has started.</summary>
+    /// <param name="cluster">The cluster.</param>
+    /// <param name="name">The program's name.</param>
+    /// <param name="register">Adds the application's settings and services. It runs again after each restart.</param>
+    /// <returns>The program.</returns>
+    public static SimulatedProgram StartHost(this SimulatedCluster cluster, string name, Action<HostApplicationBuilder> register)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        SeededTest.RequireSynchronous(register);
+        return cluster.StartProgram(name, program => program.StartHostAsync(register));
+    }
+
+    /// <summary>Builds and starts a host. Its clients, its <see cref="TimeProvider"/> and its log are those of the simulation.</summary>
+    /// <param name="program">The program. It ends when the host has stopped.</param>
+    /// <param name="register">Adds the application's settings and services.</param>
+    /// <returns>A task that completes when the host has started. <see cref="ProgramContext.Services"/> then has its services.</returns>
+    /// <exception cref="NotSupportedException">The application has a web server, a node, Akka.Remote or Akka.Cluster.</exception>
+    public static Task StartHostAsync(this ProgramContext program, Action<HostApplicationBuilder> register)
+    {
+        ArgumentNullException.ThrowIfNull(program);
+        SeededTest.RequireSynchronous(register);
+        if (!program.Process.IsCurrent) throw new InvalidOperationException($"only the code of {program.Name} can start its host");
+
+        // As in production, the host has no synchronization context.
+        return Task.Run(() => new SimulatedHost(program).StartAsync(register));
+    }
+}

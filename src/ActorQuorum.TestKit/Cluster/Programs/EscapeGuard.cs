@@ -1,0 +1,41 @@
+using ActorQuorum.TestKit.Runtime;
+
+namespace ActorQuorum.TestKit.Cluster.Programs;
+
+/// <summary>Explains to a user where a program leaves the simulation, and what to write instead.</summary>
+internal static class EscapeGuard
+{
+    /// <summary>These libraries guard their own work with real timeouts of many seconds, and offer no other clock.</summary>
+    private static readonly string[] s_watchdogs =
+    [
+        "Akka.Util.Internal.AtomicState", "Akka.Persistence.PersistenceExtension", "Microsoft.Extensions.Hosting.Internal.Host",
+    ];
+
+    /// <summary>A new materializer asks its own actor, and blocks until the answer.</summary>
+    public static bool IsStartOfStream(UserSite site) => site.Passes("Akka.Streams.Implementation.ActorMaterializerImpl");
+
+    public static bool IsWatchdog(UserSite site) =>
+        IsStartOfStream(site) || site.Passes("Microsoft.Extensions.Http.")
+        || s_watchdogs.Any(library => site.Caller.StartsWith(library, StringComparison.Ordinal));
+
+    public static string Explain(EscapeKind kind, UserSite site) => kind switch
+    {
+        _ when site.Passes("Kestrel") => $"starts Kestrel {site}, which the simulator cannot run. Test the services without the server.",
+        _ when site.Passes("ActorQuorum.QuorumNode") => $"starts a real node {site}. Use a QuorumClient, which reaches the simulated ones.",
+        _ when site.Passes("HashedWheelTimerScheduler") || site.Passes("Akka.Event.LoggingBus") =>
+            $"starts an actor system with real threads {site}. Use program.CreateActorSystem, or StartHost for Akka.Hosting.",
+        EscapeKind.Timer when site.Passes("HealthCheckPublisher") =>
+            "has an IHealthCheckPublisher, which .NET runs on a real timer. Leave it out, and call HealthCheckService in the test.",
+        EscapeKind.Timer when site.Passes("GracefulStop") || site.Passes("Akka.Actor.ActorSelection") =>
+            $"starts Akka's real timer {site}. Use Stop and WatchAsync for GracefulStop, and Ask with Identify and a token for ResolveOne.",
+        EscapeKind.Timer when site.Passes("Akka.Actor.Futures") =>
+            $"gives Ask a timeout {site}, which is a real timer. Pass the token of a new CancellationTokenSource(timeout, time) instead, "
+            + "where time is program.Time or the host's TimeProvider.",
+        EscapeKind.Timer =>
+            $"starts a real timer {site}, which does not fire in virtual time. Pass program.Time or the host's TimeProvider to "
+            + "Task.Delay, WaitAsync, PeriodicTimer and new CancellationTokenSource. Give other calls the token of such a source.",
+        EscapeKind.NewThread => $"starts another thread {site}, which the seed cannot control. Use Task.Run without LongRunning.",
+        EscapeKind.BlockingWait => $"blocks its thread {site}, and with it the whole simulation. Use await.",
+        _ => $"opens a socket {site}. Real I/O cannot be replayed: replace it with an object that the test owns.",
+    };
+}

@@ -1,0 +1,49 @@
+using ActorQuorum.Client;
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster.Calls;
+using ActorQuorum.TestKit.Processes;
+
+namespace ActorQuorum.TestKit.Cluster.Programs;
+
+/// <summary>What our own libraries see of a simulated program: its clocks, its network, and who follows its locks.</summary>
+/// <param name="process">The program.</param>
+/// <param name="link">The network of its machine.</param>
+/// <param name="urgent">Stands for the threads outside the pool, which keep the deadlines of leases.</param>
+internal sealed class LibraryContext(UserProcess process, ClientLink link, SimulatedProcess urgent)
+    : SchedulingContext, IClientNetwork, IHasLockObserver
+{
+    public override TimeProvider Time => process.Process.Clock;
+
+    public override TimeProvider UrgentTime => urgent.Clock;
+
+    public override string ProcessName => process.Name;
+
+    public ILockObserver Locks => process.Story;
+
+    private Entrance Entrance => field ??= new(process.Host.Cluster, EntranceKind.Direct);
+
+    public override ulong NewId() => process.Host.Random.Next();
+
+    public override string Stabilize(string id) => process.Host.Stabilize(id);
+
+    public override void Cancel(CancellationTokenSource source) => process.Run(context: null, source.Cancel);
+
+    public override void Post(SendOrPostCallback d, object? state) => process.RunLater(() => d(state));
+
+    public override void Block(Task task) => process.Threads.Block(task);
+
+    public override void Note(string text) => process.Story.Note(text);
+
+    public QuorumClient CreateClient() => new(Entrance.Options, Open, Decorate);
+
+    public QuorumClientOptions Redirect(QuorumClientOptions options) =>
+        Entrance.Options with { RequestTimeout = options.RequestTimeout, PrefersLeader = options.PrefersLeader, Home = options.Home };
+
+    public IChannel Open(string address, TokenSource? tokens, MarkSource marks) =>
+        new SimulatedChannel(Entrance, link, () => process.Process, address, tokens, marks);
+
+    public IStoreGateway Decorate(IStoreGateway gateway) => new UserGateway(gateway, process);
+}

@@ -1,0 +1,124 @@
+using ActorQuorum.TestKit.Actors;
+using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Runtime;
+using Akka.Actor;
+using Akka.Actor.Setup;
+using Akka.Configuration;
+using Akka.Configuration.Hocon;
+using Akka.Dispatch;
+using Akka.Event;
+
+namespace ActorQuorum.TestKit.Cluster.Programs;
+
+/// <summary>Puts the actor systems of one program under the simulator's control.</summary>
+internal sealed class UserActors(UserProcess process)
+{
+    private const string Dispatchers = "akka.persistence.dispatchers.default";
+
+    /// <summary>Akka's modules add these when they are first used.</summary>
+    private static readonly string[] s_laterDispatchers =
+    [
+        $"{Dispatchers}-plugin-dispatcher", $"{Dispatchers}-replay-dispatcher", $"{Dispatchers}-stream-dispatcher",
+        "akka.actor.default-blocking-io-dispatcher", "akka.actor.default-fork-join-dispatcher", "akka.actor.task-dispatcher",
+    ];
+
+    /// <summary>The stages of Akka.Streams that read the system's clock, with their operators and what can replace them.</summary>
+    private static readonly Dictionary<string, (string Operator, string Instead)> s_realTimeStages = new()
+    {
+        ["Throttle"] = ("Throttle", "Zip with Source.Tick"),
+        ["Delay"] = ("Delay", "SelectAsync with Task.Delay(delay, time)"),
+        ["IdleInject"] = ("KeepAlive", "Merge with Source.Tick"),
+        ["Idle"] = ("IdleTimeout", "CompletionTimeout, or an actor's timer"),
+        ["IdleTimeoutBidi"] = ("BidirectionalIdleTimeout", "an actor's timer"),
+        ["BackpressureTimeout"] = ("BackpressureTimeout", "an actor's timer"),
+    };
+
+    private readonly HashSet<IRunnable> _streams = [];
+    private UserSite? _lastStart;
+
+    /// <summary>Returns why the simulator cannot run a provider of actors, or null.</summary>
+    public static string? FindRefusal(string? provider)
+    {
+        var module = provider?.Contains("cluster", StringComparison.OrdinalIgnoreCase) == true ? "Akka.Cluster"
+            : provider?.Contains("remote", StringComparison.OrdinalIgnoreCase) == true ? "Akka.Remote"
+            : null;
+        return module is null ? null : $"{module} needs real sockets, so the simulator cannot run it. Start the actors locally.";
+    }
+
+    /// <summary>Returns the settings that must override those of the user.</summary>
+    public static Config CreateOverrides(Config config)
+    {
+        var simulated = $"type = Dispatcher, executor = \"{SimulatedProcess.ExecutorName}\", throughput-deadline-time = 0ms";
+        var dispatchers = s_laterDispatchers.Union(config.IsEmpty ? [] : FindDispatchers("", config.Root))
+            .Select(path => $"{path} {{ {simulated} }}");
+        return ConfigurationFactory.ParseString($$"""
+            akka { loglevel = INFO, coordinated-shutdown { run-by-actor-system-terminate = off, exit-clr = off } }
+            {{string.Join('\n', dispatchers)}}
+            """).WithFallback(SimulatedProcess.Simulated);
+    }
+
+    public ActorSystem Create(Config? config, Setup[] setups)
+    {
+        config ??= Config.Empty;
+        if (FindRefusal(config.GetString("akka.actor.provider", null)) is { } refusal) process.Host.Suspect($"{process.Name}: {refusal}");
+        var settings = SimulatedProcess.CreateSetup(CreateOverrides(config), config);
+        return Adopt(() => ActorSystem.Create(process.Name, ActorSystemSetup.Create([.. setups, settings])));
+    }
+
+    /// <param name="create">Creates a system whose settings have the overrides.</param>
+    public ActorSystem Adopt(Func<ActorSystem> create)
+    {
+        var simulation = process.Host.Cluster.Simulation;
+        simulation.Order = AkkaInternals.CompareByPath;
+        process.IsService = true;
+        ActorSystem system = null!;
+        process.Process.Run(() => system = create());
+        system.EventStream.Subscribe(new LogListener(simulation, system, OnLogged), typeof(LogEvent));
+        system.EventStream.Subscribe(new UnhandledFailures(process, system), typeof(UnhandledMessage));
+        return system;
+    }
+
+    /// <summary>The code that runs a stream wakes the materializer's supervisor, which then starts the stream's actor.</summary>
+    public void Inspect(IRunnable mailbox)
+    {
+        if (AkkaInternals.SupervisesStreams(mailbox) && UserSite.Here() is { HasUserCode: true } here) _lastStart = here;
+        if (AkkaInternals.FindStages(mailbox) is not { } stages || !_streams.Add(mailbox)) return;
+        foreach (var (name, instead) in stages.Where(s_realTimeStages.ContainsKey).Select(stage => s_realTimeStages[stage]))
+        {
+            var site = process.Threads.BlockedAt ?? _lastStart ?? UserSite.Here();
+            process.Host.Suspect($"{process.Name} runs a stream with {name} {site}, which reads the real clock. Use {instead}.");
+        }
+    }
+
+    private static IEnumerable<string> FindDispatchers(string path, HoconValue value)
+    {
+        if (value.GetObject() is not { Items: var items }) return [];
+        var type = items.GetValueOrDefault("type")?.GetString();
+        var executor = items.GetValueOrDefault("executor")?.GetString();
+        var isOne = type is "Dispatcher" or "PinnedDispatcher" or "ForkJoinDispatcher" or "TaskDispatcher" or "SynchronizedDispatcher"
+            || executor is "default-executor" or "thread-pool-executor" or "fork-join-executor" or "task-executor" or "channel-executor";
+        if (isOne && path.Length > 0) return [path[1..]];
+        return items.Where(item => item.Key.All(next => char.IsLetterOrDigit(next) || next is '-' or '_'))
+            .SelectMany(item => FindDispatchers($"{path}.{item.Key}", item.Value));
+    }
+
+    private void OnLogged(LogEvent line)
+    {
+        process.Host.Log(process.Name, line);
+        if (line.Cause is { } error && (line is Error || line.LogSource.StartsWith("ActorQuorum.", StringComparison.Ordinal)))
+            process.OnSupervised(error, isOfUser: error is ActorInitializationException);
+    }
+
+    /// <summary>Finds a failed task that was piped to an actor which does not handle failures.</summary>
+    private sealed class UnhandledFailures(UserProcess process, ActorSystem system) : MinimalActorRef
+    {
+        public override ActorPath Path { get; } = new RootActorPath(new Address("akka", system.Name)) / "unhandled";
+
+        public override IActorRefProvider Provider => ((ExtendedActorSystem)system).Provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
+        {
+            if (message is UnhandledMessage { Message: Status.Failure { Cause: { } error } }) process.OnSupervised(error, isOfUser: false);
+        }
+    }
+}

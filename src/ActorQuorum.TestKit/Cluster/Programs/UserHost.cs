@@ -1,0 +1,155 @@
+using System.Collections.Concurrent;
+using System.Runtime.ExceptionServices;
+using ActorQuorum.Core;
+using ActorQuorum.Scheduling;
+using ActorQuorum.TestKit.Cluster.Scripts;
+using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Runtime;
+using ActorQuorum.TestKit.Timelines;
+using Akka.Event;
+
+namespace ActorQuorum.TestKit.Cluster.Programs;
+
+/// <summary>A point in a program's work at which a fault can do most harm.</summary>
+/// <param name="Program">The program's name.</param>
+/// <param name="Action">What it does, such as a kind of request.</param>
+/// <param name="IsAnswer">Whether the action has just ended.</param>
+internal readonly record struct Occasion(string Program, string Action, bool IsAnswer);
+
+/// <summary>The services that all programs of a user share. It decides which of their slips fail the run.</summary>
+internal sealed class UserHost
+{
+    private const int MaxWarnings = 20;
+
+    private readonly ConcurrentQueue<Action> _fromTest = [];
+    private readonly Dictionary<string, string> _stableIds = [];
+    private ExceptionDispatchInfo? _failure;
+    private volatile bool _isRunning;
+
+    public UserHost(SimulatedCluster cluster)
+    {
+        RuntimeCheck.Require();
+        Cluster = cluster;
+        Thread = new(cluster.Simulation);
+        Random = new(cluster.Seed ^ 0x10C4_5000);
+        TaskOrder = new(unchecked((int)new SplitMix64(~cluster.Seed).Next()));
+    }
+
+    public SimulatedCluster Cluster { get; }
+
+    public SimulationThread Thread { get; }
+
+    /// <summary>A stream of its own, so that the programs do not affect the choices of other clients.</summary>
+    public SplitMix64 Random { get; }
+
+    /// <summary>Orders ready tasks, and serves Akka's random choices.</summary>
+    public Random TaskOrder { get; }
+
+    public BlockedSteps Blocked { get; } = new();
+
+    public LostExceptions Exceptions { get; } = new();
+
+    public List<string> Warnings { get; } = [];
+
+    /// <summary>What the end of the test disposes, because .NET would keep it, and the cluster with it.</summary>
+    public List<IDisposable> Resources { get; } = [];
+
+    /// <summary>Whether a slip fails the run even if its harm is not certain.</summary>
+    public bool IsStrict { get; set; }
+
+    /// <summary>Selects the exceptions that a supervisor may handle.</summary>
+    public Func<Exception, bool>? Tolerates { get; set; }
+
+    /// <summary>Gets a program that an outage has ended, by its name. Returns whether it will start again.</summary>
+    public Func<string, bool>? Supervise { get; set; }
+
+    public Action<Occasion>? Reached { get; set; }
+
+    /// <summary>Whether an exception, or its cause, is one that faults give to correct code too.</summary>
+    public static bool IsOutage(Exception error) => error switch
+    {
+        QuorumException known => known.IsTemporary || known.Error == QuorumError.OutcomeUnknown,
+        AggregateException several => several.InnerExceptions.All(IsOutage),
+        _ => error.InnerException is { } cause && IsOutage(cause),
+    };
+
+    /// <inheritdoc cref="Simulation.RunUntil"/>
+    public bool RunUntil(Func<bool> isReached, TimeSpan within)
+    {
+        if (_isRunning) return Cluster.Simulation.RunUntil(isReached, within);
+        _isRunning = true;
+        RuntimeEvents.Enable();
+        Blocked.Start();
+        try
+        {
+            Cluster.Simulation.ThreadId = Environment.CurrentManagedThreadId;
+            while (_fromTest.TryDequeue(out var work)) work();
+            var result = Cluster.Simulation.RunUntil(isReached, within);
+            ThrowIfFailed();
+            return result;
+        }
+        finally
+        {
+            Blocked.Stop();
+            RuntimeEvents.Disable();
+            _isRunning = false;
+        }
+    }
+
+    /// <summary>Keeps work for the next run, if it comes from the test. An async test continues on any thread.</summary>
+    public bool TryTakeFromTest(Action work)
+    {
+        if (_isRunning || Thread.IsInProgram) return false;
+        _fromTest.Enqueue(work);
+        return true;
+    }
+
+    /// <summary>Reports what can hide a bug, but can also be harmless.</summary>
+    public void Suspect(string slip, Exception? cause = null)
+    {
+        if (IsStrict)
+        {
+            Fail(slip, cause);
+        }
+        else if (Warnings.Count < MaxWarnings && !Warnings.Contains(slip))
+        {
+            Warnings.Add(slip);
+            SeededTest.PrintOnce(slip);
+        }
+    }
+
+    /// <summary>Fails the run at the end of the step.</summary>
+    public void Fail(string description, Exception? cause)
+    {
+        if (_failure is null) Fail(SeededTest.CreateFailure(Cluster, description, cause));
+    }
+
+    /// <inheritdoc cref="Fail(string, Exception)"/>
+    public void Fail(Exception failure) => _failure ??= ExceptionDispatchInfo.Capture(failure);
+
+    public void ThrowIfFailed()
+    {
+        Interlocked.Exchange(ref _failure, null)?.Throw();
+        if (Thread.ForeignStack is not { } stack) return;
+        throw SeededTest.CreateFailure(
+            Cluster,
+            "a program ran on another thread, so the run cannot be replayed. Use Task.Run instead of a new Thread, give program.Time "
+            + $"to delays and timeouts, and avoid real I/O. The thread is {stack}");
+    }
+
+    /// <summary>Writes a line of a program to the timeline, and to the test's log.</summary>
+    public void Log(string program, LogEvent line)
+    {
+        if (!Thread.CheckCurrent()) return;
+        var cause = line.Cause is { } error ? $" ({error.GetType().Name}: {error.Message})" : "";
+        Cluster.Simulation.Timeline.Note(Cluster.Now, StoryKind.Note, program, $"{line.Message}{cause}");
+        Cluster.Log.Publish(line);
+    }
+
+    /// <inheritdoc cref="SchedulingContext.Stabilize"/>
+    public string Stabilize(string id)
+    {
+        if (!_stableIds.TryGetValue(id, out var stable)) _stableIds[id] = stable = $"{new Guid(_stableIds.Count + 1, 0, 0, new byte[8])}";
+        return stable;
+    }
+}

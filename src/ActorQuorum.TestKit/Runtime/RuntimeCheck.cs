@@ -1,0 +1,49 @@
+namespace ActorQuorum.TestKit.Runtime;
+
+/// <summary>Provokes the events that the simulator relies on. A runtime without them would hide wrong code.</summary>
+internal sealed class RuntimeCheck : IThreadObserver
+{
+    private static readonly Lazy<string?> s_missing = new(FindMissing);
+
+    private readonly HashSet<EscapeKind> _seen = [];
+    private bool _hasSeenPoolWork;
+
+    /// <exception cref="NotSupportedException">The simulator cannot watch programs on this runtime.</exception>
+    public static void Require()
+    {
+        if (s_missing.Value is { } missing)
+            throw PrivateMembers.Lacks(typeof(Task), $"the event for {missing} (or the project sets EventSourceSupport to false)");
+    }
+
+    public void OnEscape(EscapeKind kind) => _seen.Add(kind);
+
+    public void OnPoolWork(long id) => _hasSeenPoolWork = true;
+
+    public void OnThrown(Exception error)
+    {
+    }
+
+    private static string? FindMissing()
+    {
+        var check = new RuntimeCheck();
+        var pool = new PoolCapture();
+        RuntimeEvents.Enable();
+        RuntimeEvents.Observer = check;
+        var previous = pool.Attach();
+        try
+        {
+            new CancellationTokenSource(TimeSpan.FromDays(1)).Dispose();
+            Task.Run(static () => { }).Wait();
+            _ = Task.Factory.StartNew(static () => { }, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        finally
+        {
+            pool.Detach(previous);
+            RuntimeEvents.Observer = null;
+            RuntimeEvents.Disable();
+        }
+
+        EscapeKind[] provoked = [EscapeKind.Timer, EscapeKind.BlockingWait, EscapeKind.NewThread];
+        return check._hasSeenPoolWork ? provoked.Except(check._seen).Select(kind => $"{kind}").FirstOrDefault() : "the thread pool";
+    }
+}

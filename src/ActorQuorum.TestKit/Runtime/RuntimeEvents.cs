@@ -1,0 +1,98 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Tracing;
+
+namespace ActorQuorum.TestKit.Runtime;
+
+internal enum EscapeKind
+{
+    Timer,
+    NewThread,
+    BlockingWait,
+    Socket,
+}
+
+/// <summary>Gets what the code on one thread asks of .NET, before it happens. .NET swallows an exception from these methods.</summary>
+internal interface IThreadObserver
+{
+    void OnEscape(EscapeKind kind);
+
+    void OnPoolWork(long id);
+
+    void OnThrown(Exception error);
+}
+
+/// <summary>Listens to .NET's own events, which arrive on the thread that causes them. They are enabled only while programs run.</summary>
+internal sealed class RuntimeEvents : EventListener
+{
+    private const int SynchronousWait = 1;
+
+    private static readonly Dictionary<string, long> s_keywords = new()
+    {
+        ["System.Diagnostics.Eventing.FrameworkEventSource"] = 0x12,
+        ["System.Threading.Tasks.TplEventSource"] = 0x1,
+        ["System.Net.Sockets"] = 0,
+        ["System.Net.NameResolution"] = 0,
+    };
+
+    private static readonly ConcurrentQueue<EventSource> s_sources = [];
+    private static readonly Lock s_gate = new();
+    private static RuntimeEvents? s_listener;
+    private static volatile int s_users;
+
+    [field: ThreadStatic]
+    public static IThreadObserver? Observer { get; set; }
+
+    /// <summary>Each call needs one of <see cref="Disable"/>.</summary>
+    public static void Enable()
+    {
+        lock (s_gate)
+        {
+            if (s_users++ > 0) return;
+            if (s_listener is null) AppDomain.CurrentDomain.FirstChanceException += (_, thrown) => Observer?.OnThrown(thrown.Exception);
+            s_listener ??= new();
+            foreach (var source in s_sources) s_listener.Enable(source);
+        }
+    }
+
+    public static void Disable()
+    {
+        lock (s_gate)
+        {
+            if (--s_users > 0) return;
+            foreach (var source in s_sources) s_listener!.DisableEvents(source);
+        }
+    }
+
+    protected override void OnEventSourceCreated(EventSource eventSource)
+    {
+        if (!s_keywords.ContainsKey(eventSource.Name)) return;
+        s_sources.Enqueue(eventSource);
+        if (s_users > 0) Enable(eventSource);
+    }
+
+    protected override void OnEventWritten(EventWrittenEventArgs eventData)
+    {
+        if (Observer is not { } observer)
+        {
+            if (eventData is { EventName: "ThreadPoolDequeueWork", Payload: [long taken] }) PoolGuest.OnTaken(taken);
+            return;
+        }
+
+        if (eventData is { EventName: "ThreadPoolEnqueueWork", Payload: [long queued] }) observer.OnPoolWork(queued);
+        else if (Classify(eventData) is { } escape) observer.OnEscape(escape);
+    }
+
+    private static EscapeKind? Classify(EventWrittenEventArgs written) => written.EventName switch
+    {
+        "ThreadTransferSend" => EscapeKind.Timer,
+        "TaskWaitBegin" when GetNumber(written, "Behavior") == SynchronousWait => EscapeKind.BlockingWait,
+        "TaskScheduled" when (GetNumber(written, "TaskCreationOptions") & (int)TaskCreationOptions.LongRunning) != 0 =>
+            EscapeKind.NewThread,
+        "ConnectStart" or "AcceptStart" or "ResolutionStart" => EscapeKind.Socket,
+        _ => null,
+    };
+
+    private static int GetNumber(EventWrittenEventArgs written, string name) => (int)written.Payload![written.PayloadNames!.IndexOf(name)]!;
+
+    private void Enable(EventSource source) => EnableEvents(source, EventLevel.Verbose, (EventKeywords)s_keywords[source.Name]);
+}

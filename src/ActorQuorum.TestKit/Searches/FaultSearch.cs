@@ -1,0 +1,118 @@
+using System.Globalization;
+using System.Runtime.CompilerServices;
+using System.Text;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Scripts;
+using ActorQuorum.TestKit.Timelines;
+
+namespace ActorQuorum.TestKit.Searches;
+
+/// <summary>Searches for faults under which your programs fail a check (docs/dotnet/testing.md).</summary>
+public static class FaultSearch
+{
+    private const string SeedsVariable = "ACTORQUORUM_SEEDS";
+    private const int MaxShrinkRuns = 200;
+    private const int FewFaults = 3;
+    private const ulong MaxFurtherSeeds = 30;
+    private const int MaxNameLength = 80;
+
+    private const string NoReplay =
+        "two runs of this seed differ, so a failure could not be replayed. Look for Guid.NewGuid, DateTime.UtcNow, Stopwatch, "
+        + "new Random(), and objects that outlive a run. Use program.Random, and program.Time or the host's TimeProvider.";
+
+    /// <summary>Runs a test with many seeds, each in a new cluster that has a leader, until one fails.</summary>
+    /// <remarks>The environment variable <c>ACTORQUORUM_SEEDS</c> replaces the seeds, with <c>1..300</c> or with <c>17</c>.</remarks>
+    /// <param name="test">Creates its objects, starts programs, calls <see cref="SeededFaults.Run"/>, and checks. It is not async.</param>
+    /// <param name="options">The settings, or null for the defaults.</param>
+    /// <param name="name">The name of the page that shows a failure.</param>
+    /// <exception cref="SimulationFailedException">A seed has failed. The message has the faults that the failure needs.</exception>
+    public static void Run(Action<SimulatedCluster, SeededFaults> test, SearchOptions? options = null, [CallerMemberName] string name = "")
+    {
+        SeededTest.RequireSynchronous(test);
+        options = ChooseSeeds(options ?? new(), Environment.GetEnvironmentVariable(SeedsVariable));
+        if (options.FindProblem() is { } problem) throw new ArgumentException($"{problem}.", nameof(options));
+        SeedOutcome? simplest = null;
+        var end = options.FirstSeed + (ulong)options.Seeds;
+        for (var seed = options.FirstSeed; seed < end && simplest is not { Faults.Count: <= FewFaults }; seed++)
+        {
+            var outcome = SeedOutcome.Run(test, options, seed, only: null);
+            if (outcome.Failure is not null)
+            {
+                // If this failure needs many faults, one of the next seeds may show it with fewer.
+                var shrunk = Shrink(outcome, only => SeedOutcome.Run(test, options, outcome.Seed, only));
+                if (simplest is null || shrunk.Faults.Count < simplest.Faults.Count) simplest = shrunk;
+                end = Math.Min(end, seed + MaxFurtherSeeds);
+            }
+            else if (seed == options.FirstSeed && outcome.FindDifference(SeedOutcome.Run(test, options, seed, null)) is { } difference)
+            {
+                throw Report(outcome with { Failure = new($"{NoReplay}\n{difference}", null) }, options, name);
+            }
+        }
+
+        if (simplest is not null) throw Report(simplest, options, name);
+    }
+
+    internal static SearchOptions ChooseSeeds(SearchOptions options, string? variable)
+    {
+        if (string.IsNullOrWhiteSpace(variable)) return options;
+        var ends = variable.Split("..", 2);
+        return ulong.TryParse(ends[0], CultureInfo.InvariantCulture, out var first)
+            && ulong.TryParse(ends[^1], CultureInfo.InvariantCulture, out var last) && last >= first && last - first < int.MaxValue
+            ? options with { FirstSeed = first, Seeds = (int)(last - first + 1) }
+            : throw new InvalidOperationException($"{SeedsVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
+    }
+
+    /// <summary>Drops faults while the same failure remains.</summary>
+    private static SeedOutcome Shrink(SeedOutcome failed, Func<FaultId[], SeedOutcome> run)
+    {
+        var runs = 0;
+        var kind = failed.Failure!.Kind;
+        while (true)
+        {
+            var smaller = ListSubsets(failed.Faults).TakeWhile(_ => runs++ < MaxShrinkRuns).Select(run)
+                .FirstOrDefault(outcome => outcome.Failure?.Kind == kind);
+            if (smaller is null) return failed;
+            failed = smaller;
+        }
+    }
+
+    /// <summary>Most bugs need no fault or one, so those come first.</summary>
+    private static IEnumerable<FaultId[]> ListSubsets(List<FaultId> faults)
+    {
+        if (faults.Count > 0) yield return [];
+        foreach (var fault in faults.Count > 2 ? faults : []) yield return [fault];
+        for (var size = faults.Count / 2; size > 0; size /= 2)
+            foreach (var dropped in faults.Chunk(size).Reverse())
+                yield return [.. faults.Except(dropped)];
+    }
+
+    private static SimulationFailedException Report(SeedOutcome outcome, SearchOptions options, string name)
+    {
+        var (description, cause) = outcome.Failure!;
+        var needs = outcome.Faults.Count switch { 0 => "without a fault", 1 => "with 1 fault", var count => $"with {count} faults" };
+        var title = $"seed {outcome.Seed} fails {needs}";
+        var fileName = string.Concat(name.Where(next => char.IsAsciiLetterOrDigit(next) || next is '_' or '-').Take(MaxNameLength));
+        var page = TimelinePage.Render($"{name}: {title}", description, outcome.Names, outcome.Timeline);
+        var text = $"""
+            {title}: {description}
+            {TimelineText.Render(outcome.Timeline)}
+            timeline: {Save(options.ReportDirectory, $"{fileName}-seed-{outcome.Seed}.html", page)}
+            to replay it: set the environment variable {SeedsVariable}={outcome.Seed}
+            """;
+        return new((long)outcome.Seed, text, cause);
+    }
+
+    private static string Save(string directory, string name, string page)
+    {
+        try
+        {
+            var path = Path.Combine(Directory.CreateDirectory(directory).FullName, name);
+            File.WriteAllBytes(path, Encoding.UTF8.GetBytes(page));
+            return path;
+        }
+        catch (Exception error) when (error is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return $"not written, so set SearchOptions.ReportDirectory. {error.Message}";
+        }
+    }
+}

@@ -1,0 +1,108 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.Scripts;
+using ActorQuorum.TestKit.Runtime;
+using ActorQuorum.TestKit.Timelines;
+
+namespace ActorQuorum.TestKit.Searches;
+
+/// <summary>Why a seed has failed.</summary>
+internal sealed record SeedFailure(string Description, Exception? Cause)
+{
+    /// <summary>Is equal for the same bug, whatever its values and times are.</summary>
+    public string Kind => Cause is null ? Description.Split('\n')[0] : $"{Cause.GetType()} {UserSite.Of(Cause)}";
+}
+
+/// <summary>The result of one run of a test. It does not refer to the cluster.</summary>
+internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Timeline, List<FaultId> Faults, LostExceptions Exceptions)
+{
+    private static readonly TimeSpan s_maxCatchUp = TimeSpan.FromSeconds(30);
+
+    public SeedFailure? Failure { get; init; }
+
+    /// <summary>The digest of the keys at the end.</summary>
+    public string? Content { get; init; }
+
+    /// <summary>Runs a test with all faults of a seed, or with <paramref name="only"/> some.</summary>
+    public static SeedOutcome Run(
+        Action<SimulatedCluster, SeededFaults> test, SearchOptions options, ulong seed, IReadOnlyCollection<FaultId>? only)
+    {
+        var outcome = RunCluster(test, options, seed, only);
+
+        // A lost exception came first, and often explains a failed check. A run that was cut short may not have awaited it yet.
+        if (outcome.Exceptions.FindFirst(options.Tolerates) is not { } lost) return outcome;
+        var description = LostExceptions.Describe(lost);
+        return outcome with
+        {
+            Failure = outcome.Failure is { } failure
+                ? failure with { Description = $"{failure.Description}\nearlier, {description}" }
+                : new(description, lost.Error),
+        };
+    }
+
+    /// <summary>Returns the first difference to another run of the same seed, or null.</summary>
+    public string? FindDifference(SeedOutcome again)
+    {
+        var first = Timeline.Entries.Where(entry => entry.Kind != StoryKind.Note).ToList();
+        var second = again.Timeline.Entries.Where(entry => entry.Kind != StoryKind.Note).ToList();
+        for (var index = 0; index < Math.Max(first.Count, second.Count); index++)
+        {
+            var one = Describe(first.ElementAtOrDefault(index));
+            var other = Describe(second.ElementAtOrDefault(index));
+            if (one != other) return $"first:{one}\nthen: {other}";
+            if (first[index].Data != second[index].Data) return $"this call has other data, or another idempotency key:\n{one}";
+        }
+
+        return Failure?.Kind != again.Failure?.Kind ? $"only one run has this failure: {(again.Failure ?? Failure)!.Description}"
+            : Content != again.Content ? "the calls are the same, but the keys differ at the end"
+            : null;
+
+        static string Describe(TimelineEntry? entry) =>
+            entry is null ? " nothing" : TimelineText.Format(entry.Start.Time, $"{entry.Lane}: {entry.Text}");
+    }
+
+    /// <summary>The cluster is garbage when this returns, and with it each task that a program has kept but never awaited.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private static SeedOutcome RunCluster(
+        Action<SimulatedCluster, SeededFaults> test, SearchOptions options, ulong seed, IReadOnlyCollection<FaultId>? only)
+    {
+        var cluster = SeededTest.Start(seed, options.Start);
+        var host = cluster.UserHost;
+        host.IsStrict = true;
+        host.Tolerates = options.Tolerates;
+        var faults = new SeededFaults(cluster, options, only);
+        SeedFailure? failure;
+        try
+        {
+            cluster.RunUntilConverged(options.Timeout.TotalSeconds + s_maxCatchUp.TotalSeconds);
+            test(cluster, faults);
+            failure = faults.HasRun ? CompareMembers(cluster) : new("no fault was tried: call faults.Run() before the check", null);
+        }
+        catch (SimulationFailedException known)
+        {
+            failure = new(known.Description ?? known.Message, known.InnerException);
+        }
+#pragma warning disable CA1031 // A check can throw anything.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            failure = new(error.Message, error);
+        }
+
+        SeededTest.End(cluster);
+        var timeline = cluster.Simulation.Timeline;
+        timeline.IsMuted = false;
+        timeline.Note(cluster.Now, StoryKind.Note, "test", "ends");
+        return new(seed, [.. cluster.Names], timeline, faults.Begun, host.Exceptions)
+        {
+            Failure = failure, Content = failure is null ? cluster.Leader?.Digest : null,
+        };
+    }
+
+    private static SeedFailure? CompareMembers(SimulatedCluster cluster)
+    {
+        var running = cluster.Nodes.Where(node => node.IsRunning);
+        cluster.TryRunUntil(() => running.DistinctBy(SeededTest.GetProgress).Count() <= 1, s_maxCatchUp);
+        return SeededTest.FindDisagreement(cluster) is { } disagreement ? new(disagreement, null) : null;
+    }
+}

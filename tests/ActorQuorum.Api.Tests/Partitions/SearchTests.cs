@@ -1,0 +1,60 @@
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Searches;
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Api.Tests.Partitions;
+
+public sealed class SearchTests(ITestOutputHelper output)
+{
+    public static TheoryData<string> Bugs => [.. UserBugs.All.Keys];
+
+    internal static SearchOptions Quick => new() { Seeds = 1, Duration = TimeSpan.FromSeconds(5), SettleTime = default, Faults = default };
+
+    [Theory]
+    [MemberData(nameof(Bugs))]
+    [Trait("Length", "medium")]
+    public void A_bug_is_found_within_30_seeds_and_shown_with_few_faults(string bug)
+    {
+        var failure = Fail((cluster, faults) => UserBugs.All[bug](cluster, faults, false), new());
+
+        output.WriteLine(failure.Message);
+        failure.InnerException.ShouldBeOfType<ShouldAssertException>();
+        failure.Message.Split("FAULT").Length.ShouldBeInRange(2, 4);
+    }
+
+    [Theory]
+    [MemberData(nameof(Bugs))]
+    [Trait("Length", "medium")]
+    public void Its_correction_passes(string bug) =>
+        FaultSearch.Run((cluster, faults) => UserBugs.All[bug](cluster, faults, true), new() { Seeds = 16 });
+
+    [Fact]
+    public void A_test_must_try_the_faults() => Fail((cluster, _) => cluster.StartProgram("app")).Message.ShouldContain("faults.Run");
+
+    [Fact]
+    public void A_deadlock_names_who_holds_and_who_waits() => Fail((cluster, faults) =>
+    {
+        foreach (var (name, first, second) in new[] { ("ann", "stock", "prices"), ("bob", "prices", "stock") })
+        {
+            cluster.StartProgram(name, async program =>
+            {
+                await using var outer = await program.Locks.AcquireAsync(first);
+                await Task.Delay(TimeSpan.FromSeconds(1), program.Time);
+                await using var inner = await program.Locks.AcquireAsync(second);
+            });
+        }
+
+        faults.Run();
+    }, Quick with { Timeout = default }).Message.ShouldContain(
+        "ann holds the lock 'stock', and waits for the lock 'prices'\nbob holds the lock 'prices', and waits for the lock 'stock'");
+
+    internal static SimulationFailedException Fail(Action<SimulatedCluster, SeededFaults> test, SearchOptions? options = null) =>
+        Should.Throw<SimulationFailedException>(() => FaultSearch.Run(test, options ?? Quick));
+
+    internal static Action<SimulatedCluster, SeededFaults> Alone(Func<ProgramContext, Task> main) => (cluster, faults) =>
+    {
+        cluster.StartProgram("app", main);
+        faults.Run();
+    };
+}
