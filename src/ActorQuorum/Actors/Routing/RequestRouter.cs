@@ -151,7 +151,7 @@ internal sealed class RequestRouter(
     {
         _outbox.Tick();
         pending.FailOverdue(context.Now, _leader);
-        if (pending.Count > 0 && node.ExplainWhyStuck() is { } reason) pending.FailUnapplied(reason);
+        if (node.View.Withdrawal is not null && node.ExplainWhyStuck() is { } reason) pending.FailUnapplied(reason);
         RouteWaiting();
     }
 
