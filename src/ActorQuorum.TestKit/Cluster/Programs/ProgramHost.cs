@@ -1,5 +1,4 @@
 using ActorQuorum.Core;
-using ActorQuorum.TestKit.Events;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 

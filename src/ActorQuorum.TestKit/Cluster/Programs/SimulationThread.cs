@@ -16,12 +16,14 @@ internal sealed class SimulationThread(Simulation simulation)
         else if (!owner.IsCurrent && !s_harmless.Contains(Thread.CurrentThread.Name)) owner.CheckCurrent();
     });
 
+    /// <summary>A thread that has inherited the program's context must not keep the run in memory.</summary>
+    private readonly WeakReference<Simulation> _simulation = new(simulation);
     private volatile string? _foreignStack;
 
     /// <summary>The name and stack of the first other thread on which a program ran, or null.</summary>
     public string? ForeignStack => _foreignStack;
 
-    public bool IsCurrent => Environment.CurrentManagedThreadId == simulation.ThreadId;
+    public bool IsCurrent => _simulation.TryGetTarget(out var running) && running.ThreadId == Environment.CurrentManagedThreadId;
 
     /// <summary>Whether the running code stems from a program, on whatever thread.</summary>
     public bool IsInProgram => s_owner.Value == this;
