@@ -46,7 +46,9 @@ internal sealed partial class ProblemViews(Machine machine, ProblemRow row)
         await WaitAsync($"the problem has the remedy \"{row.Remedy}\"", ReadProblemAsync);
         var worst = row.With ?? row.Kind;
         await WaitAsync("the metrics have the problem", async () => await IsInMetricsAsync(row.Kind) && await IsInMetricsAsync(worst));
-        await WaitAsync("the log has the problem", () => Task.FromResult(IsLogged()));
+
+        // Another member can have had the same kind of problem first, with its own remedy.
+        await WaitAsync("the log has the problem", async () => await ReadProblemAsync() && IsLogged());
         AlertRules.Selects(row.Name).ShouldBeTrue("no alert selects the problem");
 
         // The alarm NOSPACE fails /health in place of its problem.
