@@ -47,7 +47,7 @@ internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvid
         return null;
     }
 
-    internal static void RequireKnownOwners(Assembly library)
+    private static void RequireKnownOwners(Assembly library)
     {
         var name = library.GetName();
         var expected = name.Name switch { "Akka.Cluster.Tools" => SingletonManager, "Akka.Cluster.Sharding" => Shard, _ => null };

@@ -13,6 +13,6 @@ public sealed class SimulationFailedException : Exception
     /// <summary>The seed that replays the failure.</summary>
     public long Seed { get; }
 
-    /// <summary>What has happened, without the seed and the events.</summary>
+    /// <summary>The message without the seed and the events.</summary>
     internal string? Description { get; init; }
 }

@@ -9,7 +9,7 @@ internal static class PrivateMembers
 
     public static FieldInfo GetField(Type owner, string name) => owner.GetField(name, Any) ?? throw Lacks(owner, $"{owner.Name}.{name}");
 
-    /// <summary>Returns the method that has one of these names and fits the delegate. Without a target, the first argument is it.</summary>
+    /// <summary>Returns the method that has one of these names and fits the delegate. A null target leaves it unbound.</summary>
     public static T GetMethod<T>(Type owner, object? target, params string[] names)
         where T : Delegate =>
         owner.GetMethods(Any).Where(method => names.Contains(method.Name))

@@ -61,7 +61,7 @@ public sealed class SeededFaults
     private bool IsAimed => _cluster.Seed % 2 == 1;
 
     /// <summary>Runs the programs under faults. It then heals everything, waits for the programs, and lets them settle.</summary>
-    /// <param name="until">What to wait for after the faults. By default, each program's main function must have returned.</param>
+    /// <param name="until">The condition to wait for after the faults. By default, each main function must have returned.</param>
     /// <exception cref="TimeoutException">The programs did not get there in time.</exception>
     public void Run(Func<bool>? until = null)
     {

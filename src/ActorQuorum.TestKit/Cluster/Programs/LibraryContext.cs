@@ -8,7 +8,7 @@ using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster.Programs;
 
-/// <summary>What our own libraries see of a simulated program: its clocks, its network, and who follows its locks.</summary>
+/// <summary>Gives our own libraries a simulated program's clocks, network and lock observer.</summary>
 /// <param name="process">The program.</param>
 /// <param name="link">The network of its machine.</param>
 /// <param name="urgent">Stands for the threads outside the pool, which keep the deadlines of leases.</param>

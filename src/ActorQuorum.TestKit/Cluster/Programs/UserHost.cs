@@ -12,7 +12,7 @@ namespace ActorQuorum.TestKit.Cluster.Programs;
 
 /// <summary>A point in a program's work at which a fault can do most harm.</summary>
 /// <param name="Program">The program's name.</param>
-/// <param name="Action">What it does, such as a kind of request.</param>
+/// <param name="Action">Its action, such as a kind of request.</param>
 /// <param name="IsAnswer">Whether the action has just ended.</param>
 internal readonly record struct Occasion(string Program, string Action, bool IsAnswer);
 
@@ -51,7 +51,7 @@ internal sealed class UserHost
 
     public List<string> Warnings { get; } = [];
 
-    /// <summary>What the end of the test disposes, because .NET would keep it, and the cluster with it.</summary>
+    /// <summary>Objects to dispose after the test. They would otherwise keep the cluster in memory.</summary>
     public List<IDisposable> Resources { get; } = [];
 
     /// <summary>Whether a slip fails the run even if its harm is not certain.</summary>
@@ -65,7 +65,7 @@ internal sealed class UserHost
 
     public Action<Occasion>? Reached { get; set; }
 
-    /// <summary>Whether an exception, or its cause, is one that faults give to correct code too.</summary>
+    /// <summary>Whether an exception, or its cause, comes from an outage, which correct code also meets.</summary>
     public static bool IsOutage(Exception error) => error switch
     {
         QuorumException known => known.IsTemporary || known.Error == QuorumError.OutcomeUnknown,
@@ -104,7 +104,7 @@ internal sealed class UserHost
         return true;
     }
 
-    /// <summary>Reports what can hide a bug, but can also be harmless.</summary>
+    /// <summary>Reports a slip that may be harmless. It fails a search, and is a warning elsewhere.</summary>
     public void Suspect(string slip, Exception? cause = null)
     {
         if (IsStrict)
