@@ -1,4 +1,4 @@
-using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Cluster.UserCode;
 using ActorQuorum.TestKit.Runtime;
 using Akka.Actor;
 using Akka.Configuration;

@@ -1,7 +1,7 @@
 using ActorQuorum.GenericHost;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Cluster.UserCode;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;

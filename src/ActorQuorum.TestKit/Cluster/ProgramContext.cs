@@ -1,7 +1,7 @@
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Cluster.UserCode;
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.Configuration;

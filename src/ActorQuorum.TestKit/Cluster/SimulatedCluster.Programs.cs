@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.TestKit.Cluster.Calls;
-using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Cluster.UserCode;
 
 namespace ActorQuorum.TestKit.Cluster;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Text.RegularExpressions;
 using ActorQuorum.TestKit.Cluster.Calls;
-using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Cluster.UserCode;
 using ActorQuorum.TestKit.Processes;
 
 namespace ActorQuorum.TestKit.Cluster;

@@ -1,6 +1,6 @@
 using ActorQuorum.Core;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Cluster.Programs;
+using ActorQuorum.TestKit.Cluster.UserCode;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Timelines;

@@ -1,6 +1,6 @@
 using ActorQuorum.TestKit.Runtime;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Explains to a user where a program leaves the simulation, and what to write instead.</summary>
 internal static class EscapeGuard

@@ -6,7 +6,7 @@ using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Timelines;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Writes the calls and locks of one program to the timeline, and offers them to a search as targets.</summary>
 internal sealed partial class ProgramStory(UserProcess process) : ILockObserver

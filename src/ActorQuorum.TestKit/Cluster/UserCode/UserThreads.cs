@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
 using Microsoft.Win32.SafeHandles;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Stands in for the threads of one program: it runs each step, and the work that the step gives to the pool.</summary>
 internal sealed class UserThreads(UserProcess owner) : IThreadObserver

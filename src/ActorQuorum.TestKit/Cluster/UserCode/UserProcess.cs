@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
 using Akka.Dispatch;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Runs a user's tasks, timers and actors in the simulation, from one start of a program to its end.</summary>
 /// <remarks>

@@ -2,13 +2,14 @@ using System.Collections.Concurrent;
 using System.Runtime.ExceptionServices;
 using ActorQuorum.Core;
 using ActorQuorum.Scheduling;
+using ActorQuorum.TestKit.Cluster.Programs;
 using ActorQuorum.TestKit.Cluster.Scripts;
 using ActorQuorum.TestKit.Processes;
 using ActorQuorum.TestKit.Runtime;
 using ActorQuorum.TestKit.Timelines;
 using Akka.Event;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>A point in a program's work at which a fault can do most harm.</summary>
 /// <param name="Program">The program's name.</param>

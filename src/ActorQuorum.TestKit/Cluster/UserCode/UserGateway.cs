@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Records a program's calls. It refuses one from outside, which a test would await forever.</summary>
 internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : GatewayDecorator(inner)

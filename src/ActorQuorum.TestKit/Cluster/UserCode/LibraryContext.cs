@@ -6,7 +6,7 @@ using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Processes;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Gives our own libraries a simulated program's clocks, network and lock observer.</summary>
 /// <param name="process">The program.</param>

@@ -8,7 +8,7 @@ using Akka.Configuration.Hocon;
 using Akka.Dispatch;
 using Akka.Event;
 
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>Puts the actor systems of one program under the simulator's control.</summary>
 internal sealed class UserActors(UserProcess process)

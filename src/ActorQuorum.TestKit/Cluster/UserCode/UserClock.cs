@@ -1,4 +1,4 @@
-namespace ActorQuorum.TestKit.Cluster.Programs;
+namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>A process's clock for users' code. Its timers keep their caller's context, and an async callback can fail the test.</summary>
 internal sealed class UserClock(UserProcess process) : TimeProvider
