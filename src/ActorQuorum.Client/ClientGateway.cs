@@ -38,19 +38,18 @@ internal sealed class ClientGateway : IStoreGateway
     private readonly Session _session;
     private readonly TimeSpan _timeout;
     private readonly ShortWay _shortWay;
+    private readonly UrgentQueries _urgent;
     private readonly StartRevisions _starts;
     private readonly SharedWatches _watches;
     private readonly Func<ByteString, CommandResult> _readAnswer;
     private long _term;
-
-    /// <summary>Each failed renewal without the pool moves the next one to another endpoint, or to another address of it.</summary>
-    private uint _blockingFailures;
 
     public ClientGateway(Session session, TimeSpan timeout, WatchBuffers? buffers = null)
     {
         _session = session;
         _timeout = timeout;
         _shortWay = new(session);
+        _urgent = new(session);
         _readAnswer = ReadAnswer;
         _starts = new(ReadRevisionAsync);
         _watches = new(session, buffers ?? new());
@@ -68,22 +67,7 @@ internal sealed class ClientGateway : IStoreGateway
     public TimeSpan LeaveTimeout =>
         TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
 
-    /// <summary>It uses the current token, which does not expire by default while it is in use.</summary>
-    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
-    {
-        var failures = Volatile.Read(ref _blockingFailures);
-        var endpoints = _session.Endpoints;
-        var count = (uint)endpoints.Count;
-        var endpoint = endpoints[(int)(failures % count)];
-        endpoint.Link.Channel.KeepAliveWithoutPool(
-            new(id, endpoint.Login?.Token, failures / count, timeout, OnDone) { Cluster = _session.Home.Current?.Mark });
-
-        void OnDone(bool isRenewed)
-        {
-            if (!isRenewed) Interlocked.CompareExchange(ref _blockingFailures, failures + 1, failures);
-            done(isRenewed);
-        }
-    }
+    public void AskWithoutPool(UrgentQuery query) => _urgent.Ask(query);
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         _starts.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);

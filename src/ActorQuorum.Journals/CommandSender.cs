@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 
@@ -26,6 +27,8 @@ internal static class CommandSender
             // An earlier release takes the new flag of an append for a mistake. The cluster's name can precede that error.
             var isMalformed = result.Error?.EndsWith(Refusal.MalformedMessage.Error!, StringComparison.Ordinal) == true;
             if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
+            if (isMalformed && kind == CommandKind.ChangeJournal && JournalChange.Read(request.Written.ToArray())?.IsForProjection == true)
+                return null;
             return QuorumStore.EnsureSuccess(result).Payload;
         }
         catch (QuorumException e) when (e.Error == QuorumError.UpgradeNeeded)

@@ -11,6 +11,10 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 {
     private const int FirstPageRecords = 32;
     private const int EntriesPerDelete = 128;
+
+    /// <summary>A delete can copy its records for the projections.</summary>
+    private const int RecordBytesPerDelete = 1 << 20;
+
     private const int MaxTrimAttempts = 10;
 
     private readonly StoreReader _reader = new(store);
@@ -34,6 +38,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     {
         if (to <= 0) return;
         var deletes = new DeleteBatch(keys, id, []);
+        var sizeBytes = 0L;
         await foreach (var page in _reader.ReadPagesAsync(keys.Records(id, 0), FirstPageRecords, cancellationToken).AnyContext())
         {
             foreach (var entry in page)
@@ -48,7 +53,13 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
 
                 // The record goes last, because a repeated delete needs it to find the entries of its tags.
                 var own = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
-                if (deletes.Entries.Count + own.Count > EntriesPerDelete) await FlushAsync(deletes, cancellationToken).AnyContext();
+                sizeBytes += entry.Value.Length;
+                if (deletes.Entries.Count + own.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)
+                {
+                    await FlushAsync(deletes, cancellationToken).AnyContext();
+                    sizeBytes = entry.Value.Length;
+                }
+
                 deletes.Entries.AddRange(own);
             }
         }

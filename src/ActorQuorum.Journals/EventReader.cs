@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
 
@@ -28,6 +29,21 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         return SharedEntry.Read(keys.AllIndex, entry).FindAll(next => next.Names(id, record.LastSequenceNr)) is [var own]
             ? own.LastOffset - record.Events.Count(next => next.SequenceNr > sequenceNr)
             : null;
+    }
+
+    /// <summary>Returns the events of the record that an index entry names, or one that stands for its damage.</summary>
+    public async ValueTask<IEnumerable<FoundEvent>> DecodeAsync(IndexEntry entry, KeyValue stored, CancellationToken cancellationToken)
+    {
+        if (EventRecord.TryDecode(stored, out var damage) is not { } record)
+        {
+            var (name, _) = await reader.GetAsync(keys.Id(entry.Id), cancellationToken).AnyContext();
+            var id = entry.Id.Text ?? (name is null ? "" : new PackedReader(name).Text());
+            return [new(entry.LastOffset, id, StoredEvent.Damaged(entry.LastSequenceNr, damage!))];
+        }
+
+        var persistenceId = entry.Id.Text ?? record.LongId;
+        var firstOffset = entry.LastOffset - record.Events.Count + 1;
+        return record.Events.Select((next, i) => new FoundEvent(firstOffset + i, persistenceId, next));
     }
 
     /// <summary>Returns the events between two inclusive bounds, in pages.</summary>

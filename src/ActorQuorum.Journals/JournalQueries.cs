@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
@@ -9,20 +8,6 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Journals;
 
-internal readonly record struct FoundEvent(long Offset, string PersistenceId, StoredEvent Event)
-{
-    /// <summary>The offset of an event that was read by its persistence id for an export.</summary>
-    public const long NoOffset = -1;
-
-    /// <summary>Where a query resumes after this event. Null if <see cref="Offset"/> says that.</summary>
-    public JournalPosition? Position { get; init; }
-
-    /// <summary>The number of the cluster that has issued <see cref="Offset"/>.</summary>
-    public int Cluster { get; init; }
-
-    public string OffsetText => Position?.ToString() ?? Offset.ToString(CultureInfo.InvariantCulture);
-}
-
 /// <summary>Runs queries on one cluster as sequences of pages. A current query ends with what was stored when it began.</summary>
 /// <remarks>Live queries read the newest keys, and use watches to know when. Compaction therefore cannot make them miss anything.</remarks>
 internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bool isLive)
@@ -30,6 +15,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>The number of records that an index query reads at the same time.</summary>
     private const int MaxRecordReads = 32;
 
+    private const int MaxPageBytes = 16 << 20;
     private const int FirstPageIds = 32;
 
     private static readonly TimeSpan s_minScanPause = TimeSpan.FromMilliseconds(200);
@@ -48,6 +34,15 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
     /// <summary>Whether an index query returns an empty page whenever it has returned all that was stored.</summary>
     public bool ReportsCatchingUp { get; init; }
+
+    /// <summary>An index query joins the events that are stored already, until a page has this many or 16 MiB.</summary>
+    public int PageEvents { get; init; } = 1;
+
+    /// <summary>Chooses the entries whose records an index query reads. Null for all.</summary>
+    public Func<IndexEntry, bool>? Wants { get; init; }
+
+    /// <summary>Is called after each stretch of the index, with the offset before it and its last one. It returns deleted events.</summary>
+    public Func<long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
 
     /// <summary>A sequence number that the id of <see cref="ByPersistenceIdAsync"/> has reached, perhaps in another cluster.</summary>
     public long KnownHighest { get; set; }
@@ -91,6 +86,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var (index, checkedEra) = (GetIndex(tag), 0L);
         IndexCursor? cursor = null;
+        var passed = offset;
         while (true)
         {
             var (issued, revision) = await ReadOffsetsAsync(cancellationToken).AnyContext();
@@ -98,26 +94,40 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
             // Another cluster can have other events at the revisions that the cursor has passed.
             var era = issued.Eras.LastOrDefault().First;
-            if (cursor is null || era != checkedEra) (cursor, checkedEra) = (new(_reader, index, Epoch.GetNumber(offset)), era);
+            if (cursor is null || era != checkedEra)
+            {
+                cursor = new(_reader, index, Epoch.GetNumber(offset));
+                checkedEra = era;
+                passed = offset;
+            }
+
             while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
             {
-                foreach (var group in entries.Where(entry => entry.LastOffset > offset).Chunk(MaxRecordReads))
+                Queue<IndexEntry> unread = new(entries.Where(entry => entry.LastOffset > offset && IsWanted(entry)));
+                while (unread.Count > 0)
                 {
-                    var records = await Task.WhenAll(group.Select(entry => ReadAsync(entry, cancellationToken))).AnyContext();
+                    var (events, last) = await ReadPageAsync(unread, cancellationToken).AnyContext();
 
                     // The cluster may have been replaced during these reads.
-                    if (!issued.Contains(group[^1].LastOffset))
-                        Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
-                    var page = records.SelectMany(events => events).Where(found => found.Offset > offset && HasTag(found, tag)).ToList();
-                    if (page.Count == 0) continue;
-                    offset = page[^1].Offset;
-                    yield return page;
+                    if (!issued.Contains(last)) Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
+                    if (await FinishAsync(events, last).AnyContext() is { Count: > 0 } page) yield return page;
                 }
             }
 
+            if (await FinishAsync([], issued.Last).AnyContext() is { Count: > 0 } deleted) yield return deleted;
             if (ReportsCatchingUp) yield return [];
             if (!isLive) yield break;
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
+        }
+
+        async ValueTask<List<FoundEvent>> FinishAsync(List<FoundEvent> events, long last)
+        {
+            if (ReadKept is { } read && last > passed && await read(passed, last, cancellationToken).AnyContext() is { Count: > 0 } kept)
+                events = [.. kept.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
+            events.RemoveAll(found => found.Offset <= offset || !HasTag(found, tag));
+            passed = Math.Max(passed, last);
+            if (events.Count > 0) offset = events[^1].Offset;
+            return events;
         }
     }
 
@@ -221,7 +231,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return (found, revision);
     }
 
-    private async Task<(IssuedOffsets Issued, long Revision)> ReadOffsetsAsync(CancellationToken cancellationToken)
+    public async Task<(IssuedOffsets Issued, long Revision)> ReadOffsetsAsync(CancellationToken cancellationToken)
     {
         var (found, revision) = await ReadEndAsync(cancellationToken).AnyContext();
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
@@ -249,20 +259,28 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         };
     }
 
+    private bool IsWanted(IndexEntry entry) => Slices.Contains(entry.Id) && Wants?.Invoke(entry) != false;
+
+    private async Task<(List<FoundEvent> Events, long Last)> ReadPageAsync(Queue<IndexEntry> unread, CancellationToken cancellationToken)
+    {
+        List<FoundEvent> events = [];
+        var last = 0L;
+        while (unread.Count > 0 && events.Count < PageEvents && events.Sum(found => (long)found.Event.Payload.Bytes.Length) < MaxPageBytes)
+        {
+            var group = Enumerable.Range(0, Math.Min(unread.Count, MaxRecordReads)).Select(_ => unread.Dequeue()).ToList();
+            var records = await Task.WhenAll(group.Select(entry => ReadAsync(entry, cancellationToken))).AnyContext();
+            events.AddRange(records.SelectMany(record => record));
+            last = group[^1].LastOffset;
+        }
+
+        return (events, last);
+    }
+
     /// <summary>Returns no events if the record belongs to other slices, or was deleted after the index was read.</summary>
     private async Task<IEnumerable<FoundEvent>> ReadAsync(IndexEntry entry, CancellationToken cancellationToken)
     {
         if (!Slices.Contains(entry.Id)) return [];
         var (stored, _) = await _reader.GetAsync(keys.Record(entry.Id, entry.LastSequenceNr), cancellationToken).AnyContext();
-        if (stored is null) return [];
-        if (EventRecord.TryDecode(stored, out var damage) is not { } record)
-        {
-            var (name, _) = await _reader.GetAsync(keys.Id(entry.Id), cancellationToken).AnyContext();
-            var id = entry.Id.Text ?? (name is null ? "" : new PackedReader(name).Text());
-            return [new(entry.LastOffset, id, StoredEvent.Damaged(entry.LastSequenceNr, damage!))];
-        }
-
-        var (persistenceId, firstOffset) = (entry.Id.Text ?? record.LongId, entry.LastOffset - record.Events.Count + 1);
-        return record.Events.Select((next, i) => new FoundEvent(firstOffset + i, persistenceId, next));
+        return stored is null ? [] : await new EventReader(_reader, keys).DecodeAsync(entry, stored, cancellationToken).AnyContext();
     }
 }

@@ -59,10 +59,14 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
     }
 
     /// <summary>Reads the newest state of a range in pages. Each page is requested while the caller handles the previous one.</summary>
+    public IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
+        KeyInterval keys, int firstPageKeys, CancellationToken cancellationToken) =>
+        ReadPagesAsync(Request(keys, firstPageKeys), cancellationToken);
+
     public async IAsyncEnumerable<IReadOnlyList<KeyValue>> ReadPagesAsync(
-        KeyInterval keys, int firstPageKeys, [EnumeratorCancellation] CancellationToken cancellationToken)
+        RangeRequest first, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var pages = s_pager.ReadAsync(Request(keys, firstPageKeys), next => TryReadAsync(next, cancellationToken));
+        var pages = s_pager.ReadAsync(first, next => TryReadAsync(next, cancellationToken));
         await foreach (var page in pages.AnyContext())
             if (page.Kvs.Count > 0)
                 yield return page.Kvs;

@@ -22,7 +22,8 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         var process = program.Process;
         if (process.RequestStop is not null) throw new InvalidOperationException("a program has one host: start another program");
         process.IsService = true;
-        var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false", $"--{TestQuorum.Setting}=simulated:2379"]);
+        var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
+        TestQuorum.Announce("simulated:2379");
         register(builder);
         var files = builder.Configuration.Sources.OfType<FileConfigurationSource>().Select(source => source.FileProvider);
         process.Host.Resources.AddRange(files.Append(builder.Environment.ContentRootFileProvider).OfType<IDisposable>());

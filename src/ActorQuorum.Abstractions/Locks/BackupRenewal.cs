@@ -2,7 +2,10 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>Renews a lease from a thread of its own, but only while the usual renewal is overdue because the thread pool is busy.</summary>
+/// <summary>
+/// Renews a lease from a thread of its own, but only while the usual renewal is overdue because the thread pool is busy. A lease says that
+/// its holder can work, so this only bridges a stall of limited length.
+/// </summary>
 internal sealed class BackupRenewal : IDisposable
 {
     /// <summary>A request needs the pool about ten times, so a pool that takes this long for one item is too slow.</summary>
@@ -12,16 +15,27 @@ internal sealed class BackupRenewal : IDisposable
     private readonly ITimer _overdue;
     private readonly ITimer _poolTested;
     private readonly Backoff _pauses = Backoff.Quick();
+    private readonly TimeProvider _time;
+    private readonly TimeSpan _maxStall;
     private volatile PoolTest? _test;
+    private long _poolRenewedAt;
 
     /// <param name="urgentTime">A clock whose timers need no pool thread.</param>
+    /// <param name="maxStall">For how long it can replace the usual renewals.</param>
     /// <param name="renew">Makes one attempt, and reports its result. If it succeeds, it calls <see cref="StepInAfter"/>.</param>
-    public BackupRenewal(TimeProvider urgentTime, Action<Action<bool>> renew)
+    public BackupRenewal(TimeProvider urgentTime, TimeSpan maxStall, Action<Action<bool>> renew)
     {
         _renew = renew;
+        _time = urgentTime;
+        _maxStall = maxStall;
+        OnPoolRenewed();
         _overdue = urgentTime.CreateTimer(_ => TestPool(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _poolTested = urgentTime.CreateTimer(_ => StepIn(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
+
+    public bool IsExhausted => _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;
+
+    public void OnPoolRenewed() => Volatile.Write(ref _poolRenewedAt, _time.GetTimestamp());
 
     public void StepInAfter(TimeSpan delay) => _overdue.Change(delay, Timeout.InfiniteTimeSpan);
 

@@ -32,6 +32,7 @@ internal sealed class HeldKeys
     {
         (_store, _lease) = (store, lease);
         lease.Renewed += StartCheck;
+        lease.Bridged += CheckWithoutPool;
     }
 
     public bool Contains(ByteString key)
@@ -110,6 +111,17 @@ internal sealed class HeldKeys
         await foreach (var changes in _store.WatchAsync(interval, revision + 1, WatchKind.OfLock, stop).AnyContext())
             if (changes.Changes[0].Entry?.Lease != _lease.Id) return true;
         return false;
+    }
+
+    private void CheckWithoutPool()
+    {
+        List<ByteString> held;
+        lock (_gate) held = [.. _onLost.Keys];
+        if (held.Count == 0) return;
+        _store.Leases.ReadKeysWithoutPool(_lease.Id, s_checkTimeout, stored =>
+        {
+            foreach (var key in held.Except(stored)) Remove(key)?.Invoke();
+        });
     }
 
     private void StartCheck()

@@ -4,6 +4,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Locks;
 
 /// <summary>Keeps a key in the store while this process lives. It stores the key again if the key is deleted or its lease lost.</summary>
+/// <remarks>The key says that the process can work, so its lease is not renewed while the thread pool hangs.</remarks>
 internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeSpan timeToLive, TimeProvider time)
 {
     public Action? Stored { get; init; }
@@ -15,6 +16,9 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
 
     /// <summary>Runs at the stop if the key is in the store, before its lease is revoked.</summary>
     public Func<Task>? LeavingAsync { get; init; }
+
+    /// <summary>Gets each lease once the key is stored, and a token for their loss. At the stop, the key stays until this ends.</summary>
+    public Func<long, CancellationToken, Task>? WorkAsync { get; init; }
 
     public async Task KeepAsync(CancellationToken stop)
     {
@@ -44,13 +48,17 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
     /// <summary>Returns when the key or its lease is lost, or at the stop. The next lease takes over the same key.</summary>
     private async Task HoldAsync(CancellationToken stop)
     {
-        await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time).AnyContext();
+        await using var lease = await RenewedLease.GrantAsync(store.Leases, timeToLive, time, maxStall: TimeSpan.Zero).AnyContext();
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost, stop);
         await store.PutAsync(key, value, lease.Id, ended.Token).AnyContext();
         Stored?.Invoke();
         var deleted = new ChangeSignal();
         new HeldKeys(store, lease).Add(key.ToByteString(), deleted.Set);
+        using var lost = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
+        var working = WorkAsync?.Invoke(lease.Id, lost.Token) ?? Task.CompletedTask;
         await deleted.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stop.IsCancellationRequested) await lost.SignalAsync().AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await working.AnyContext();
         if (!stop.IsCancellationRequested) Lost?.Invoke();
         else if (LeavingAsync is not null) await LeavingAsync().AnyContext();
     }

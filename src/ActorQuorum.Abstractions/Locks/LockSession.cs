@@ -35,7 +35,7 @@ internal sealed class LockSession : IAsyncDisposable
 
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
     public static async Task<LockSession> StartAsync(QuorumStore store, QuorumLockOptions options) =>
-        new(store, options, await RenewedLease.GrantAsync(store.Leases, options.TimeToLive, options.Time).AnyContext());
+        new(store, options, await RenewedLease.GrantAsync(store.Leases, options.TimeToLive, options.Time, options.MaxStall).AnyContext());
 
     /// <summary>Adds a key that is about to be created.</summary>
     /// <returns>False if the session has ended.</returns>

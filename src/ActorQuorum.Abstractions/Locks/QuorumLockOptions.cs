@@ -7,6 +7,8 @@ public sealed record QuorumLockOptions
 {
     private const int MaxHolderLength = 256;
 
+    internal static readonly TimeSpan DefaultMaxStall = TimeSpan.FromSeconds(45);
+
     private static readonly TimeSpan s_minTimeToLive = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_maxTimeToLive = TimeSpan.FromDays(1);
     private static readonly string s_defaultHolder = $"{Environment.MachineName}, process {Environment.ProcessId}";
@@ -35,6 +37,18 @@ public sealed record QuorumLockOptions
             : throw new ArgumentException(
                 $"The holder name is limited to {MaxHolderLength} characters, but this one has {value.Length}.", nameof(value));
     } = s_defaultHolder;
+
+    /// <summary>
+    /// How long locks are still renewed while the thread pool is blocked. They then end with their <see cref="TimeToLive"/>, so that a
+    /// process that can work gets them. The default is 45 seconds. The value must be between zero and 1 day.
+    /// </summary>
+    public TimeSpan MaxStall
+    {
+        get;
+        init => field = value >= TimeSpan.Zero && value <= s_maxTimeToLive
+            ? value
+            : throw new ArgumentOutOfRangeException(nameof(value), value, "The longest stall must be between zero and 1 day.");
+    } = DefaultMaxStall;
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -10,6 +10,7 @@ namespace ActorQuorum.Locks;
 /// </summary>
 internal sealed class RenewedLease : IAsyncDisposable
 {
+    private const string Gone = "its lease has expired or was revoked";
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
     private const double OverdueAfterIntervals = 1.25;
@@ -39,7 +40,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     private bool _wasAtRisk;
     private volatile bool _isDisposing;
 
-    private RenewedLease(QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time, ClusterStay? stay)
+    private RenewedLease(
+        QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time, ClusterStay? stay, TimeSpan maxStall)
     {
         _replaced = stay?.Ended ?? CancellationToken.None;
         (_leases, Id, _timeToLive, _sentAt, _time) = (leases, id, timeToLive, sentAt, time);
@@ -47,9 +49,9 @@ internal sealed class RenewedLease : IAsyncDisposable
         _deadlineTime = urgentTime ?? time;
         _atRisk = new(Timeout.InfiniteTimeSpan, _deadlineTime);
         _lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);
-        if (urgentTime is not null)
+        if (urgentTime is not null && maxStall > TimeSpan.Zero)
         {
-            _backup = new(urgentTime, RenewWithoutPool);
+            _backup = new(urgentTime, maxStall, RenewWithoutPool);
             _lost.Token.UnsafeRegister(static backup => ((BackupRenewal)backup!).Dispose(), _backup);
         }
 
@@ -65,6 +67,9 @@ internal sealed class RenewedLease : IAsyncDisposable
 
     /// <summary>Raised when the <see cref="Deadlines"/> have moved, also by a renewal without the pool.</summary>
     public event Action? Extended;
+
+    /// <summary>Raised after each renewal without the pool. A handler may block its thread.</summary>
+    public event Action? Bridged;
 
     public long Id { get; }
 
@@ -115,7 +120,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     private TimeSpan RenewInterval => _timeToLive * RenewAfter is var pause && pause < s_maxRenewInterval ? pause : s_maxRenewInterval;
 
     /// <exception cref="QuorumException">The grant was not acknowledged.</exception>
-    public static async Task<RenewedLease> GrantAsync(QuorumLeases leases, TimeSpan timeToLive, TimeProvider time)
+    public static async Task<RenewedLease> GrantAsync(
+        QuorumLeases leases, TimeSpan timeToLive, TimeProvider time, TimeSpan? maxStall = null)
     {
         var stay = leases.Stay;
         if (stay is not null) await stay.Settled.AnyContext();
@@ -126,7 +132,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         try
         {
             var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).AnyContext();
-            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, stay);
+            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, stay, maxStall ?? QuorumLockOptions.DefaultMaxStall);
             if (lease.IsValid) return lease;
             await lease.DisposeAsync().AnyContext();
         }
@@ -135,7 +141,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             // If the lease is granted anyway, it expires on its own.
         }
 
-        if (stay is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time).AnyContext();
+        if (stay is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time, maxStall).AnyContext();
         if (leases.Outage is { } outage) throw new QuorumException(QuorumError.TimedOut, outage.Message) { Cause = outage.Cause };
         throw new QuorumException(
             QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");
@@ -218,7 +224,22 @@ internal sealed class RenewedLease : IAsyncDisposable
     private void RenewWithoutPool(Action<bool> done)
     {
         var begunAt = _time.GetTimestamp();
-        if (IsValid) _leases.KeepAliveWithoutPool(Id, RenewInterval, isRenewed => done(isRenewed && TryRenew(begunAt)));
+        if (_backup!.IsExhausted) Reason = "the thread pool of this process has been blocked for too long";
+        else if (IsValid) _leases.KeepAliveWithoutPool(Id, RenewInterval, OnAnswer);
+
+        void OnAnswer(bool? exists)
+        {
+            var isRenewed = exists == true && TryRenew(begunAt);
+            done(isRenewed);
+            if (isRenewed) Bridged?.Invoke();
+            if (exists != false) return;
+
+            // The timers cancel the tokens without the pool.
+            Reason = Gone;
+            lock (_gate) _isLost = true;
+            _atRisk.CancelAfter(TimeSpan.Zero);
+            _lost.CancelAfter(TimeSpan.Zero);
+        }
     }
 
     private async Task RenewAsync()
@@ -237,13 +258,14 @@ internal sealed class RenewedLease : IAsyncDisposable
                 using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, timeout.Token);
                 if (await _leases.KeepAliveAsync(Id, attempt.Token).AnyContext() is null)
                 {
-                    await LoseAsync("its lease has expired or was revoked").AnyContext();
+                    await LoseAsync(Gone).AnyContext();
                     return;
                 }
 
                 if (!TryRenew(sentAt)) return;
                 pause = RenewInterval;
                 retries.Reset();
+                _backup?.OnPoolRenewed();
                 Renewed?.Invoke();
             }
             catch (QuorumException e)

@@ -15,7 +15,7 @@ internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
 
     public TimeSpan LeaveTimeout => inner.LeaveTimeout;
 
-    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) => inner.KeepAliveWithoutPool(id, timeout, done);
+    public void AskWithoutPool(UrgentQuery query) => inner.AskWithoutPool(query);
 
     public virtual Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         inner.ProposeAsync(command, cancellationToken);

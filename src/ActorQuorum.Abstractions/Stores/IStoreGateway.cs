@@ -21,11 +21,17 @@ internal interface IWatchSource
     IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken);
 }
 
+/// <summary>A keep-alive, or a query for the keys of a lease, from a process whose thread pool is blocked.</summary>
+/// <param name="Query">The encoded query.</param>
+/// <param name="Timeout">The time for the answer.</param>
+/// <param name="Done">Gets the result, or null if there is none.</param>
+internal sealed record UrgentQuery(ReadOnlyMemory<byte> Query, TimeSpan Timeout, Action<CommandResult?> Done);
+
 /// <summary>A node whose actors can renew a lease while the thread pool is blocked.</summary>
 internal interface ILeaseKeeper
 {
-    /// <inheritdoc cref="IStoreGateway.KeepAliveWithoutPool"/>
-    void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done);
+    /// <inheritdoc cref="IStoreGateway.AskWithoutPool"/>
+    void AskWithoutPool(UrgentQuery query);
 }
 
 /// <summary>Sends key-value and lease requests, either to a node in this process or over the network to a cluster.</summary>
@@ -46,8 +52,8 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>How long a process that stops should wait for the removal of its keys. They expire with their lease anyway.</summary>
     TimeSpan LeaveTimeout => TimeSpan.FromSeconds(2);
 
-    /// <summary>Makes one attempt to renew a lease, and may block the calling thread. <paramref name="done"/> learns its result.</summary>
-    void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) => done(false);
+    /// <summary>Makes one attempt, and may block the calling thread.</summary>
+    void AskWithoutPool(UrgentQuery query) => query.Done(null);
 
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
@@ -69,10 +75,10 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     public ulong ClusterId => node.Status.ClusterId;
 
     /// <summary>A program's wrapper of a node must see all requests, so it gets no such help.</summary>
-    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
+    public void AskWithoutPool(UrgentQuery query)
     {
-        if (node is ILeaseKeeper keeper) keeper.KeepAliveWithoutPool(id, timeout, done);
-        else done(false);
+        if (node is ILeaseKeeper keeper) keeper.AskWithoutPool(query);
+        else query.Done(null);
     }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>

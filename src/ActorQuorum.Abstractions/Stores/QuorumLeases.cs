@@ -107,8 +107,18 @@ public sealed class QuorumLeases
         return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(answer).Payload.Span).Leases.Select(lease => lease.ID)];
     }
 
-    /// <inheritdoc cref="IStoreGateway.KeepAliveWithoutPool"/>
-    internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) => _gateway.KeepAliveWithoutPool(id, timeout, done);
+    /// <summary>Makes one attempt, and may block the thread. It reports false for a lost lease, and null for no answer.</summary>
+    internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool?> done) => _gateway.AskWithoutPool(new(
+        Command.Encode(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), timeout,
+        result => done(result is { IsSuccess: true } or { Error: EtcdErrors.NoSuchLease } ? result.IsSuccess : null)));
+
+    /// <summary>Makes one attempt, and may block the thread. <paramref name="done"/> is called only with the keys of a lease.</summary>
+    internal void ReadKeysWithoutPool(long id, TimeSpan timeout, Action<IEnumerable<ByteString>> done) => _gateway.AskWithoutPool(new(
+        Command.Encode(CommandKind.LeaseKeys, new LeaseTimeToLiveRequest { ID = id, Keys = true }), timeout,
+        result =>
+        {
+            if (result is { IsSuccess: true }) done(LeaseTimeToLiveResponse.Parser.ParseFrom(result.Payload.Span).Keys);
+        }));
 
     /// <summary>Returns a random positive id. Random ids make it unlikely that two nodes choose the same one.</summary>
     /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>

@@ -3,15 +3,23 @@ using ActorQuorum.Client;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
 using Akka.Actor;
+using Akka.Persistence;
 
 namespace ActorQuorum.AkkaHosting;
 
 /// <summary>Adds clusters to a journal, and erases persistence ids. Each method can be interrupted, and called again.</summary>
 public sealed class JournalAdmin
 {
+    private const string NoSnapshots = "akka.persistence.no-snapshot-store";
+
     private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_pluginTimeout = TimeSpan.FromMinutes(2);
 
     private readonly PluginStore _store;
+    private readonly ActorSystem _system;
+
+    /// <summary>The snapshot store of this journal's actors, if that is another kind of plugin.</summary>
+    private readonly string? _foreignSnapshots;
 
     /// <summary>The journal's router, and that of the snapshot store if it has another key prefix.</summary>
     private readonly List<JournalRouter> _routers;
@@ -27,6 +35,11 @@ public sealed class JournalAdmin
         if (!config.HasPath($"{PluginSettings.JournalSection}.{identifier}"))
             throw new ArgumentException($"The system has no journal '{identifier}': call WithQuorumPersistence().", nameof(identifier));
         _store = PluginStore.Of(system);
+        _system = system;
+        var snapshots = config.GetString($"{PluginSettings.SnapshotSection}.plugin", "");
+        var isDefault = config.GetString($"{PluginSettings.JournalSection}.plugin") == $"{PluginSettings.JournalSection}.{identifier}";
+        if (isDefault && snapshots is not ("" or NoSnapshots) && snapshots != $"{PluginSettings.SnapshotSection}.{identifier}")
+            _foreignSnapshots = snapshots;
         _routers =
         [
             .. new[] { PluginSettings.JournalSection, PluginSettings.SnapshotSection }
@@ -99,8 +112,21 @@ public sealed class JournalAdmin
     public async Task<ErasedId> EraseAsync(string persistenceId, bool waitForFiles = false, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(persistenceId);
-        var eraser = new IdEraser(_routers[0], persistenceId) { Snapshots = _routers.ElementAtOrDefault(1) };
+        var eraser = new IdEraser(_routers[0], persistenceId)
+        {
+            Snapshots = _routers.ElementAtOrDefault(1),
+            EraseElsewhereAsync = _foreignSnapshots is null ? null : () => DeleteForeignSnapshotsAsync(persistenceId, cancellationToken),
+        };
         return await ExplainAsync(eraser.EraseAsync(waitForFiles, cancellationToken), "erase", persistenceId).ConfigureAwait(false);
+    }
+
+    private async Task DeleteForeignSnapshotsAsync(string persistenceId, CancellationToken cancellationToken)
+    {
+        var plugin = Akka.Persistence.Persistence.Instance.Apply(_system).SnapshotStoreFor(_foreignSnapshots);
+        var delete = new DeleteSnapshots(persistenceId, SnapshotSelectionCriteria.Latest);
+        var answer = await plugin.Ask(delete, s_pluginTimeout, cancellationToken).ConfigureAwait(false);
+        if (answer is DeleteSnapshotsFailure { Cause: var cause })
+            throw new QuorumException(QuorumError.Refused, $"{_foreignSnapshots} keeps its snapshots: {cause.Message}", cause);
     }
 
     private static async Task<T> ExplainAsync<T>(Task<T> work, string action, string name)

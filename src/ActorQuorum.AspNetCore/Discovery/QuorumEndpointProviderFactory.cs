@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Copies;
+using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -16,6 +17,8 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
     private readonly LocalCopy _copy;
     private readonly ServiceDiscoveryOptions _options;
     private readonly ILogger _log;
+    private readonly KnownReplicas _known = new();
+    private readonly ITimer _graceEnds;
     private volatile CancellationTokenSource _changed = new();
 
     public QuorumEndpointProviderFactory(QuorumStore store, IOptions<ServiceDiscoveryOptions> options, ILogger log)
@@ -23,6 +26,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         _copy = new(store, StoreRange.StartingWith(ServiceKeys.Root));
         _options = options.Value;
         _log = log;
+        _graceEnds = Scheduler.Time.CreateTimer(_ => _ = UpdateAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _ = Task.Run(FollowAsync);
     }
 
@@ -33,17 +37,20 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         return provider is not null;
     }
 
-    public int CountReplicas(string name) => ServiceKeys.IsName(name) ? Find(ServiceKeys.GetPrefix(name), schemes: []).Count : 0;
+    public List<Uri> ListReplicas(string name) => ServiceKeys.IsName(name) ? _known.Find(_copy, ServiceKeys.GetPrefix(name)) : [];
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public void Dispose() => _copy.Dispose();
+    public void Dispose()
+    {
+        _copy.Dispose();
+        _graceEnds.Dispose();
+    }
 
     private async Task FollowAsync()
     {
-        object? known = null;
         var hadProblem = false;
         await foreach (var state in _copy.FollowAsync().ConfigureAwait(false))
         {
@@ -55,19 +62,22 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
             }
 
             hadProblem = state.Problem is not null;
-            if (state.Entries == known) continue;
-            known = state.Entries;
-
-            // The source is not disposed, because resolved endpoints still use its token.
-            await Interlocked.Exchange(ref _changed, new()).CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await UpdateAsync().ConfigureAwait(false);
         }
     }
 
-    /// <summary>Returns the addresses with the first of the wanted schemes that any replica has.</summary>
-    private List<Uri> Find(Bytes prefix, IReadOnlyList<string> schemes)
+    private async Task UpdateAsync()
     {
-        var allowed = _copy.Current.Entries.Values.Where(entry => entry.Key.Span.StartsWith(prefix.Span))
-            .SelectMany(entry => ServiceKeys.ReadAddresses(entry.Value)).Distinct()
+        if (_known.Update(_copy)) _graceEnds.Change(KnownReplicas.Grace / 6, Timeout.InfiniteTimeSpan);
+
+        // The source is not disposed, because resolved endpoints still use its token.
+        await Interlocked.Exchange(ref _changed, new()).CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    /// <summary>Returns the addresses with the first of the wanted schemes that any replica has.</summary>
+    private List<Uri> Find(string prefix, IReadOnlyList<string> schemes)
+    {
+        var allowed = _known.Find(_copy, prefix)
             .Where(url => _options.AllowAllSchemes || _options.AllowedSchemes.Contains(url.Scheme, StringComparer.OrdinalIgnoreCase))
             .ToList();
         return schemes.Count == 0
@@ -75,7 +85,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
             : schemes.Select(scheme => allowed.FindAll(url => url.Scheme == scheme)).FirstOrDefault(found => found.Count > 0) ?? [];
     }
 
-    private sealed class Provider(QuorumEndpointProviderFactory owner, Bytes prefix, IReadOnlyList<string> schemes)
+    private sealed class Provider(QuorumEndpointProviderFactory owner, string prefix, IReadOnlyList<string> schemes)
         : IServiceEndpointProvider
     {
         public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)

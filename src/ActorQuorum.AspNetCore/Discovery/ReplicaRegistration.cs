@@ -73,12 +73,26 @@ internal sealed class ReplicaRegistration(
     {
         while (!_stop.IsCancellationRequested)
         {
-            if (await IsHealthyAsync().ConfigureAwait(false) == isHealthy) return !_stop.IsCancellationRequested;
+            if (await (isHealthy ? IsHealthyAsync() : HasOwnTroubleAsync()).ConfigureAwait(false)) return !_stop.IsCancellationRequested;
             var pause = options.HealthChecks is null ? Timeout.InfiniteTimeSpan : s_healthPeriod;
             await Task.Delay(pause, Scheduler.Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         return false;
+    }
+
+    /// <summary>An outage of the quorum fails the checks of all replicas. So a failure counts only between two of its answers.</summary>
+    private async Task<bool> HasOwnTroubleAsync()
+    {
+        for (var check = 0; check < 2; check++)
+        {
+            if (await IsHealthyAsync().ConfigureAwait(false)) return false;
+            Task asking = store.GetAsync(_key, cancellationToken: _stop.Token);
+            await asking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (asking.Exception?.InnerException is QuorumException { IsTemporary: true }) return false;
+        }
+
+        return true;
     }
 
     /// <summary>A check that hangs, or cannot be created, counts as unhealthy.</summary>

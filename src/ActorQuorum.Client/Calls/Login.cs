@@ -73,6 +73,17 @@ internal sealed class Login(string name, string password, TimeProvider time)
         return _credentials;
     }
 
+    /// <summary>Takes the result of a login.</summary>
+    public void Adopt(string? token)
+    {
+        lock (_gate)
+        {
+            _issued = new(token, time.GetTimestamp());
+            IsInUse = token is not null;
+            Interlocked.Increment(ref _count);
+        }
+    }
+
     public bool IsWaitingAt(CallInvoker calls)
     {
         lock (_gate) return _pending.ContainsKey(calls);
@@ -104,13 +115,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         try
         {
             var token = await AuthenticateAsync(calls, isStranger).AnyContext();
-            lock (_gate)
-            {
-                _issued = new(token, time.GetTimestamp());
-                IsInUse = token is not null;
-                Interlocked.Increment(ref _count);
-            }
-
+            Adopt(token);
             return token;
         }
         finally

@@ -49,8 +49,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         old?.Release();
     }
 
-    public void KeepAliveWithoutPool(LeaseRenewal renewal) =>
-        renewal.Done(!Volatile.Read(ref _isDisposed) && BlockingKeepAlive.TrySend(_dialer, renewal));
+    public void CallWithoutPool(UrgentCall call) => call.Done(Volatile.Read(ref _isDisposed) ? null : BlockingCall.Send(_dialer, call));
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {

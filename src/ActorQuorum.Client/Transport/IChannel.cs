@@ -34,15 +34,16 @@ internal interface IChannel : IDisposable
     void Reconnect();
 
     /// <summary>Makes one attempt on a connection of its own. It may block the calling thread.</summary>
-    void KeepAliveWithoutPool(LeaseRenewal renewal);
+    void CallWithoutPool(UrgentCall call);
 }
 
-/// <param name="Id">The lease.</param>
+/// <param name="Method">The path of the gRPC method.</param>
+/// <param name="Request">The encoded message.</param>
 /// <param name="Token">The token of the current login, or null.</param>
 /// <param name="DialNumber">Selects one of a name's addresses.</param>
 /// <param name="Timeout">The time for the connection and the answer.</param>
-/// <param name="Done">Learns whether the lease was renewed.</param>
-internal sealed record LeaseRenewal(long Id, string? Token, uint DialNumber, TimeSpan Timeout, Action<bool> Done)
+/// <param name="Done">Gets the answer. It is empty if the server has refused the call, and null if the server was not reached.</param>
+internal sealed record UrgentCall(string Method, byte[] Request, string? Token, uint DialNumber, TimeSpan Timeout, Action<byte[]?> Done)
 {
     /// <summary>The client's cluster. A restored copy of it has the same leases.</summary>
     public ClusterMark? Cluster { get; init; }

@@ -13,8 +13,7 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
     {
         var result = await CheckQuorumAsync(context, cancellationToken).ConfigureAwait(false);
         if (result.Status != HealthStatus.Healthy || services.GetService<RefusedSettings>() is not { } refused) return result;
-        if (refused.HasDocument)
-            return HealthCheckResult.Degraded("A JSON document of the settings is invalid, so its last valid values stay. See the log.");
+        if (refused.Problem is { } problem) return HealthCheckResult.Degraded($"{problem} See the log.");
         if (refused.Options.IsEmpty) return result;
 
         // The reasons can quote a value, so only the log has them.

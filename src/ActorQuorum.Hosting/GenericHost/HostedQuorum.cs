@@ -1,5 +1,6 @@
 using ActorQuorum.Client;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -13,7 +14,7 @@ internal interface IEmbeddedNode : IQuorumNode
 
     IHealthCheck LeaderCheck { get; }
 
-    Task WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken cancellationToken);
+    Task WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken);
 }
 
 /// <summary>Marks the hosted service that stops the node.</summary>
@@ -40,17 +41,19 @@ internal sealed class HostedQuorum(IServiceCollection registrations, IServicePro
 }
 
 /// <summary>The settings of a host's client, for those who need one before the host is built.</summary>
-internal sealed record AddedClient(QuorumClientOptions Options)
+internal sealed class AddedClient(QuorumClientOptions options)
 {
-    /// <summary>Whether a test can still replace the connection string.</summary>
-    public bool IsProvisional { get; } = Options.ReadAgain is not null && TestQuorum.IsHostIntercepted();
+    public QuorumClientOptions Options => options;
+
+    /// <summary>Reads the connection from a configuration, or returns null if that has no valid one.</summary>
+    public Func<IConfiguration, QuorumClientOptions?>? ReadFrom { get; init; }
+
+    /// <summary>The settings of a built host. A source that was added later can have replaced the connection.</summary>
+    public QuorumClientOptions Final => field ??=
+        Options.ReadAgain?.Invoke() is { } now && Differs(now) ? now with { ReadAgain = Options.ReadAgain, Home = new() } : Options;
 
     /// <summary>The text of the settings has all but the password.</summary>
-    public bool WasReplaced => $"{Final}" != $"{Options}" || Final.Password != Options.Password;
-
-    /// <summary>The settings of a built host.</summary>
-    public QuorumClientOptions Final =>
-        IsProvisional && Options.ReadAgain!() is { } now ? now with { ReadAgain = Options.ReadAgain } : Options;
+    public bool Differs(QuorumClientOptions other) => $"{other}" != $"{Options}" || other.Password != Options.Password;
 
     public static AddedClient? Find(IServiceCollection services) =>
         services.FirstOrDefault(service => service.ServiceType == typeof(AddedClient))?.ImplementationInstance as AddedClient;

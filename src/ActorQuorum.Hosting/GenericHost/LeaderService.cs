@@ -38,7 +38,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
         var quorum = services.GetRequiredService<HostedQuorum>();
         if (lockName is null && quorum.Node is { } node)
         {
-            _whileLeading = node.WhileLeadingAsync;
+            _whileLeading = (work, stop) => node.WhileLeadingAsync(work, QuorumLockOptions.DefaultMaxStall, stop);
             _self = "node";
             return;
         }

@@ -23,24 +23,27 @@ public static class QuorumClientHostingExtensions
         ArgumentException.ThrowIfNullOrEmpty(connection);
         var configuration = builder.Configuration;
         var replacement = TestQuorum.FindClient(configuration);
-        if (replacement is null && string.IsNullOrEmpty(ReadText()))
+        if (replacement is null && string.IsNullOrEmpty(ReadText(configuration)))
         {
             throw new ArgumentException(
                 $"The connection string '{connection}' is missing. Set ConnectionStrings:{connection} in appsettings.json, "
                 + $"or the variable ConnectionStrings__{connection}, for example to 127.0.0.1:2391.");
         }
 
-        builder.Services.AddQuorumClient(replacement ?? Follow(() => QuorumClientOptions.Parse(ReadText() ?? "")));
+        Add(builder.Services, replacement ?? Follow(() => Parse(configuration)), Parse);
         return builder;
 
-        string? ReadText() => connection.AsSpan().ContainsAny(':', '=') ? connection : configuration.GetConnectionString(connection);
+        QuorumClientOptions Parse(IConfiguration from) => QuorumClientOptions.Parse(ReadText(from) ?? "");
+
+        string? ReadText(IConfiguration from) =>
+            connection.AsSpan().ContainsAny(':', '=') ? connection : from.GetConnectionString(connection);
     }
 
     /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
     /// <param name="services">The service collection.</param>
     /// <param name="connectionString">See <see cref="QuorumClientOptions.Parse"/>.</param>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, string connectionString) =>
-        services.AddQuorumClient(QuorumClientOptions.Parse(connectionString));
+        services.AddQuorumClient(TestQuorum.FindClient() ?? QuorumClientOptions.Parse(connectionString));
 
     /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"/>
     /// <param name="services">The service collection.</param>
@@ -48,7 +51,7 @@ public static class QuorumClientHostingExtensions
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, IConfigurationSection section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        return services.AddQuorumClient(Follow(() => Read(section)));
+        return Add(services, TestQuorum.FindClient() ?? Follow(() => Read(section)), from => Read(from.GetSection(section.Path)));
     }
 
     /// <summary>Adds <see cref="QuorumClient"/> and its <see cref="QuorumStore"/> as singletons.</summary>
@@ -57,7 +60,11 @@ public static class QuorumClientHostingExtensions
     /// <returns>The same service collection.</returns>
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     /// <exception cref="InvalidOperationException">A client was already added.</exception>
-    public static IServiceCollection AddQuorumClient(this IServiceCollection services, QuorumClientOptions options)
+    public static IServiceCollection AddQuorumClient(this IServiceCollection services, QuorumClientOptions options) =>
+        Add(services, TestQuorum.FindClient() ?? options, read: null);
+
+    private static IServiceCollection Add(
+        IServiceCollection services, QuorumClientOptions options, Func<IConfiguration, QuorumClientOptions>? read)
     {
         ArgumentNullException.ThrowIfNull(services);
         if (AddedClient.Find(services) is not null)
@@ -65,7 +72,10 @@ public static class QuorumClientHostingExtensions
 
         // This reports a wrong address or certificate at once.
         new QuorumClient(options).Dispose();
-        var added = new AddedClient(options with { Home = new() });
+        var added = new AddedClient(options with { Home = new() })
+        {
+            ReadFrom = options.ReadAgain is null || read is null ? null : from => TryRead(() => read(from)),
+        };
         services.AddSingleton(added);
         services.AddSingleton(_ => new QuorumClient(added.Final));
         HostedQuorum.AddTo(services);
@@ -84,20 +94,17 @@ public static class QuorumClientHostingExtensions
     }
 
     /// <summary>Reads the settings now, and again later, so that the endpoints and the password can change.</summary>
-    private static QuorumClientOptions Follow(Func<QuorumClientOptions> read)
-    {
-        return read() with { ReadAgain = TryRead };
+    private static QuorumClientOptions Follow(Func<QuorumClientOptions> read) => read() with { ReadAgain = () => TryRead(read) };
 
-        QuorumClientOptions? TryRead()
+    private static QuorumClientOptions? TryRead(Func<QuorumClientOptions> read)
+    {
+        try
         {
-            try
-            {
-                return read();
-            }
-            catch (Exception e) when (e is ArgumentException or ObjectDisposedException)
-            {
-                return null;
-            }
+            return read();
+        }
+        catch (Exception e) when (e is ArgumentException or ObjectDisposedException)
+        {
+            return null;
         }
     }
 }

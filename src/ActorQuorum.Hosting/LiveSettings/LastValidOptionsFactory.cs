@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.GenericHost;
+using ActorQuorum.Hosting.LiveSettings;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 
@@ -21,7 +22,7 @@ internal sealed class LastValidOptionsFactory<
         var key = (typeof(T), name);
         try
         {
-            var options = _inner.Create(name);
+            var options = BoundSection.Bind(() => _inner.Create(name));
             _lastValid[name] = options;
             if (refused.Options.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
             return options;

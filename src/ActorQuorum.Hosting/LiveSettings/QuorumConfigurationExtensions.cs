@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using ActorQuorum;
 using ActorQuorum.Client;
 using ActorQuorum.GenericHost;
+using ActorQuorum.Hosting.GenericHost;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
@@ -26,22 +27,35 @@ public static class QuorumConfigurationExtensions
     /// <returns>The same builder.</returns>
     /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
     public static IHostApplicationBuilder AddQuorumConfiguration(
-        this IHostApplicationBuilder builder, string prefix, bool optional = false, TimeSpan patience = default)
+        this IHostApplicationBuilder builder, string prefix, bool optional = false, TimeSpan patience = default) =>
+        builder.AddQuorumConfiguration(prefix, JsonSettings.AsSectionsAndText, optional, patience);
+
+    /// <inheritdoc cref="AddQuorumConfiguration(IHostApplicationBuilder, string, bool, TimeSpan)"/>
+    /// <param name="builder">The host's builder.</param>
+    /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
+    /// <param name="json">The meaning of JSON values. Without this argument, they are sections and text.</param>
+    /// <param name="optional">Whether the program starts even if it cannot read the settings. They then appear later.</param>
+    /// <param name="patience">How long the start waits through an outage. By default, it waits for one request.</param>
+    public static IHostApplicationBuilder AddQuorumConfiguration(
+        this IHostApplicationBuilder builder, string prefix, JsonSettings json, bool optional = false, TimeSpan patience = default)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
-        var provider = new QuorumConfigurationProvider(AsFolder(prefix), optional, patience);
+        var provider = new QuorumConfigurationProvider(AsFolder(prefix), json, optional, patience);
         var hasNode = builder.Services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode)));
         var added = hasNode ? null : AddedClient.Find(builder.Services);
         var replacement = TestQuorum.FindClient(builder.Configuration);
         if (added is not null) provider.Connect = () => Own(new(replacement ?? added.Options));
-        provider.IsProvisional = replacement is null && added is { IsProvisional: true };
+        provider.Fallback = () => added?.ReadFrom is { } read && LateSources.Read(builder, read) is { } late && added.Differs(late)
+            ? () => Own(new(late))
+            : null;
         builder.Configuration.Add(provider);
+        provider.Fallback = null;
         HostedQuorum.AddTo(builder.Services);
         builder.Services.TryAddSingleton<RefusedSettings>();
 
         // The host creates its services in this order, so the others see the settings of a node.
-        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services => new SettingsService(provider, services)));
+        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services => new SettingsService(provider, added, services)));
         return builder;
 
         static (QuorumStore, IDisposable) Own(QuorumClient client) => (client.Store, client);
@@ -55,12 +69,24 @@ public static class QuorumConfigurationExtensions
     /// <param name="patience">How long to wait through an outage. By default, it waits for one request.</param>
     /// <returns>The same builder.</returns>
     public static IConfigurationBuilder AddQuorum(
-        this IConfigurationBuilder builder, QuorumStore store, string prefix, bool optional = false, TimeSpan patience = default)
+        this IConfigurationBuilder builder, QuorumStore store, string prefix, bool optional = false, TimeSpan patience = default) =>
+        builder.AddQuorum(store, prefix, JsonSettings.AsSectionsAndText, optional, patience);
+
+    /// <inheritdoc cref="AddQuorum(IConfigurationBuilder, QuorumStore, string, bool, TimeSpan)"/>
+    /// <param name="builder">The configuration's builder.</param>
+    /// <param name="store">The store of a client or of a running node.</param>
+    /// <param name="prefix">With <c>settings/</c>, the key <c>settings/Shop/Title</c> is the setting <c>Shop:Title</c>.</param>
+    /// <param name="json">The meaning of JSON values. Without this argument, they are sections and text.</param>
+    /// <param name="optional">Whether the configuration is built even if the settings cannot be read. They then appear later.</param>
+    /// <param name="patience">How long to wait through an outage. By default, it waits for one request.</param>
+    public static IConfigurationBuilder AddQuorum(
+        this IConfigurationBuilder builder, QuorumStore store, string prefix, JsonSettings json, bool optional = false,
+        TimeSpan patience = default)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentNullException.ThrowIfNull(store);
         ArgumentException.ThrowIfNullOrEmpty(prefix);
-        return builder.Add(new QuorumConfigurationProvider(AsFolder(prefix), optional, patience) { Connect = () => (store, null) });
+        return builder.Add(new QuorumConfigurationProvider(AsFolder(prefix), json, optional, patience) { Connect = () => (store, null) });
     }
 
     /// <summary>Keeps the last valid options of this type while their settings cannot be bound, or fail their validation.</summary>
@@ -90,12 +116,12 @@ public static class QuorumConfigurationExtensions
     {
         private readonly QuorumConfigurationProvider _provider;
 
-        public SettingsService(QuorumConfigurationProvider provider, IServiceProvider services)
+        public SettingsService(QuorumConfigurationProvider provider, AddedClient? added, IServiceProvider services)
         {
             _provider = provider;
             provider.StartLogging(services.GetRequiredService<ILogger<QuorumConfigurationProvider>>());
-            services.GetRequiredService<RefusedSettings>().Follow(() => provider.HasRefusedDocument);
-            if (provider.IsProvisional) provider.Confirm(services.GetRequiredService<AddedClient>().WasReplaced);
+            services.GetRequiredService<RefusedSettings>().Follow(() => provider.Problem);
+            if (added is not null && added.Differs(added.Final)) provider.Disconnect();
             provider.Connect ??= () => (services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration)), null);
             provider.Start();
         }

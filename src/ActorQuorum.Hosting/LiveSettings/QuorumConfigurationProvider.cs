@@ -1,7 +1,9 @@
 using ActorQuorum.Copies;
+using ActorQuorum.Hosting.LiveSettings;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
@@ -9,7 +11,7 @@ namespace ActorQuorum.LiveSettings;
 
 /// <summary>Gives the keys under a prefix as settings. The key <c>PREFIX</c> + <c>Shop/Title</c> is <c>Shop:Title</c>.</summary>
 /// <remarks>It is its own source, so a builder that builds its sources again gets the same running provider.</remarks>
-internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional, TimeSpan patience)
+internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings json, bool isOptional, TimeSpan patience)
     : ConfigurationProvider, IConfigurationSource, IDisposable
 {
     /// <summary>How long <c>Reload</c> waits for the keys. A later answer still changes the settings.</summary>
@@ -17,7 +19,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
 
     private readonly Lock _showing = new();
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
-    private readonly SettingNames _names = new();
+    private SettingNames _names = new(json);
     private volatile ILogger _log = NullLogger.Instance;
     private volatile LocalCopy? _copy;
     private volatile HashSet<string> _warnings = [];
@@ -28,10 +30,18 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
     /// <summary>Opens the store, and returns the client if this provider owns it. It is null while a host's node has not started.</summary>
     public Func<(QuorumStore Store, IDisposable? Client)>? Connect { get; set; }
 
-    /// <summary>Whether a test can still replace the cluster. A failed read then counts only after <see cref="Confirm"/>.</summary>
-    public bool IsProvisional { get; set; }
+    /// <summary>Is asked once if required settings cannot be read. It returns another <see cref="Connect"/>, or null.</summary>
+    public Func<Func<(QuorumStore Store, IDisposable? Client)>?>? Fallback { get; set; }
 
-    public bool HasRefusedDocument => _names.HasRefusedDocument;
+    /// <summary>Why the settings differ from the stored ones, or null.</summary>
+    public string? Problem
+    {
+        get
+        {
+            if (_names.HasRefusedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
+            return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, and can be outdated.";
+        }
+    }
 
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
@@ -47,13 +57,25 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
         else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
     }
 
-    /// <summary>Ends the provisional time. If the cluster was replaced, the next start uses the host's client.</summary>
-    public void Confirm(bool isReplaced)
+    /// <summary>The options that are being created begin by listing their section. A text in its place would reset them all.</summary>
+    public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        IsProvisional = false;
-        if (!isReplaced) return;
+        if (BoundSection.Is(parentPath) && TryGet(parentPath, out var text) && text is not null && !_names.IsDocument(parentPath)
+            && !base.GetChildKeys([], parentPath).Any())
+        {
+            throw new InvalidOperationException(
+                $"The key '{prefix}{parentPath.Replace(':', '/')}' is not a JSON object. Correct it, or delete it.");
+        }
+
+        return base.GetChildKeys(earlierKeys, parentPath);
+    }
+
+    /// <summary>Forgets a cluster that the built host does not use.</summary>
+    public void Disconnect()
+    {
         Stop();
         Connect = null;
+        lock (_showing) _names = new(json);
     }
 
     /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
@@ -70,7 +92,14 @@ internal sealed class QuorumConfigurationProvider(string prefix, bool isOptional
         catch (QuorumException error) when (!isOptional)
         {
             Stop();
-            if (IsProvisional) return;
+            if (Fallback?.Invoke() is { } other)
+            {
+                Fallback = null;
+                Connect = other;
+                Start();
+                return;
+            }
+
             var advice = error.Error == QuorumError.Refused ? "" : " To start without them, pass optional: true.";
             var message = $"Cannot read the settings under '{prefix}': {error.Message.TrimEnd('.')}.{advice}";
             throw new QuorumException(error.Error, message, error) { Cause = error.Cause };

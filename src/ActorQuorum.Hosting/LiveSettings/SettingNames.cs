@@ -1,23 +1,38 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.LiveSettings;
 
 /// <summary>Turns keys into settings. A JSON object or array also gives a setting for each value in it.</summary>
-internal sealed class SettingNames
+internal sealed class SettingNames(JsonSettings json)
 {
     /// <summary>Each value repeats the names above it. Documents stay text once all such names together exceed this length.</summary>
     private const int MaxExpandedLength = 16 << 20;
 
+    private const string NoDocument = "it is not JSON with an object or an array";
+
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
-    private Dictionary<Bytes, List<(string Name, string? Value)>> _documents = [];
+    /// <summary>
+    /// Ordinary text can have brackets too, such as an IPv6 address or a template. So this looks for a quoted name with a colon, for a
+    /// list of JSON values, and for an object whose quotes a shell has removed.
+    /// </summary>
+    private static readonly Regex s_meantAsJson = new(
+        """(?m:^[\s'"{\[\\]*"[^"\n]*"\s*:)|^['"\s]*[{\[]\s*(["'“]|-?\d+\s*,[^}]*$)"""
+        + """|^['"\s]*\{\s*[A-Za-z_][\w.]*\s*(:\s|:[{\[]|:[^{}]*\}?['"\s]*$)""",
+        RegexOptions.NonBacktracking);
 
-    /// <summary>Whether a document has kept its previous values in the last read.</summary>
+    /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
+    private volatile Dictionary<string, Document> _documents = [];
+
+    /// <summary>Whether the last read has met a document that it cannot take.</summary>
     public bool HasRefusedDocument { get; private set; }
+
+    public bool IsDocument(string name) => _documents.ContainsKey(name);
 
     /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
     /// <param name="entries">The keys, in the store's order.</param>
@@ -34,44 +49,56 @@ internal sealed class SettingNames
         }
 
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
-        var previous = _documents;
-        _documents = [];
+        var documents = new Dictionary<string, Document>(StringComparer.OrdinalIgnoreCase);
         var room = MaxExpandedLength;
         var hasRefused = false;
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
-            var text = entry.Value.ToString().TrimStart('\uFEFF');
-            settings[name] = text;
-            if (text.AsSpan().TrimStart() is not ['{' or '[', ..]) continue;
-            var values = TryExpand(name, text, ref room);
-            if (values is null)
+            var text = ReadText(entry.Value);
+            var values = TryExpand(name, text, ref room, out var problem);
+            if (problem is not null && _documents.TryGetValue(name, out var previous) && previous.CreatedAt == entry.CreateRevision)
             {
-                var reason = room < 0 ? "the JSON documents have too many values" : "it is not JSON";
-                if (previous.TryGetValue(entry.Key, out values)) warnings.Add($"'{entry.Key}' keeps its previous values, because {reason}");
-                else if (room < 0 || LooksLikeJson(text)) warnings.Add($"'{entry.Key}' stays text, because {reason}");
-                if (values is null) continue;
+                warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. To make it a text, delete it first");
+                values = previous.Values;
+                hasRefused = true;
+            }
+            else if (problem is not null && (problem != NoDocument || s_meantAsJson.IsMatch(text)))
+            {
+                warnings.Add($"'{entry.Key}' {(values is null ? "stays text" : "is ambiguous")}, because {problem}");
                 hasRefused = true;
             }
 
-            _documents[entry.Key] = values;
-            foreach (var value in values) settings[value.Name] = value.Value;
+            if (values is not null) documents[name] = new(entry.CreateRevision, values);
+            foreach (var value in values ?? []) settings[value.Name] = value.Value;
+            if (values is null || json == JsonSettings.AsSectionsAndText) settings[name] = text;
         }
 
+        _documents = documents;
         HasRefusedDocument = hasRefused;
         return settings;
     }
 
-    /// <summary>Ordinary text can begin with a bracket too, such as an IPv6 address. A shell can have removed the quotes.</summary>
-    private static bool LooksLikeJson(ReadOnlySpan<char> text) => text.Contains('"') || (text.TrimStart()[0] == '{' && text.Contains(':'));
-
-    private static List<(string Name, string? Value)>? TryExpand(string name, string text, ref int room)
+    /// <summary>A value that was stored from a file can have a byte order mark, also of UTF-16.</summary>
+    private static string ReadText(Bytes value)
     {
+        using var reader = new StreamReader(new MemoryStream(value.Span.ToArray()));
+        return reader.ReadToEnd().TrimStart('\uFEFF');
+    }
+
+    /// <summary>A document that has a name twice returns both its values and a problem.</summary>
+    private static List<(string Name, string? Value)>? TryExpand(string name, string text, ref int room, out string? problem)
+    {
+        problem = NoDocument;
+        if (text.AsSpan().TrimStart() is not (['{' or '[', ..] or ['/', '/' or '*', ..])) return null;
         try
         {
             using var document = JsonDocument.Parse(text, s_asInAppSettings);
+            if (document.RootElement.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)) return null;
             List<(string Name, string? Value)> values = [];
             Expand(name, document.RootElement, values, ref room);
-            return values;
+            var names = values.DistinctBy(value => value.Name, StringComparer.OrdinalIgnoreCase).Count();
+            problem = room < 0 ? "the JSON documents have too many values" : names < values.Count ? "it has a name twice" : null;
+            return room < 0 ? null : values;
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
         {
@@ -82,19 +109,30 @@ internal sealed class SettingNames
     private static void Expand(string name, JsonElement element, List<(string Name, string? Value)> values, ref int room)
     {
         room -= name.Length;
-        if (room < 0) throw new JsonException();
+        if (room < 0) return;
         switch (element.ValueKind)
         {
+            case JsonValueKind.Object when element.GetPropertyCount() == 0:
+                values.Add((name, null));
+                break;
+            case JsonValueKind.Array when element.GetArrayLength() == 0:
+                values.Add((name, ""));
+                break;
             case JsonValueKind.Object:
-                foreach (var property in element.EnumerateObject()) Expand($"{name}:{property.Name}", property.Value, values, ref room);
+                foreach (var property in element.EnumerateObject())
+                    if (room >= 0)
+                        Expand($"{name}:{property.Name}", property.Value, values, ref room);
                 break;
             case JsonValueKind.Array:
                 foreach (var (index, item) in element.EnumerateArray().Index())
-                    Expand(string.Create(CultureInfo.InvariantCulture, $"{name}:{index}"), item, values, ref room);
+                    if (room >= 0)
+                        Expand(string.Create(CultureInfo.InvariantCulture, $"{name}:{index}"), item, values, ref room);
                 break;
             default:
                 values.Add((name, element.ValueKind == JsonValueKind.Null ? null : element.ToString()));
                 break;
         }
     }
+
+    private sealed record Document(long CreatedAt, List<(string Name, string? Value)> Values);
 }

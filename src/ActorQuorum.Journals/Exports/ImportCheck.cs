@@ -59,6 +59,9 @@ internal sealed class ImportCheck(ChainReader reader)
 {
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
+    /// <summary>The tags of the events that the journal lacks.</summary>
+    public HashSet<string> NewTags { get; } = [];
+
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
     public async Task AddAsync(List<ExportItem> page, CancellationToken cancellationToken)
     {
@@ -112,7 +115,7 @@ internal sealed class ImportCheck(ChainReader reader)
     private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp
         && left.HasSameDescription(right) && left.Payload.Bytes.AsSpan().SequenceEqual(right.Payload.Bytes);
 
-    private static void Add(ExportItem item, ImportedId id)
+    private void Add(ExportItem item, ImportedId id)
     {
         switch (item)
         {
@@ -122,6 +125,7 @@ internal sealed class ImportCheck(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
+                if (number > id.Head) NewTags.UnionWith(next.Event.Tags);
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;

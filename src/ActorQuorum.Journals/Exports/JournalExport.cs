@@ -116,11 +116,15 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
                 record = record with { NeedsSnapshot = false };
             }
 
+            // A snapshot can have state that no event has. So an actor that is replacing its snapshots must not end with none.
+            var isSaving = progress.HasMissedSnapshot || (progress.HasPassedSnapshot && later.Record != record);
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
             var hasMoved = later.Part.Name != place.Part.Name;
             var isOvertaken = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             place = later;
-            if (isOvertaken) continue;
+            var lacksAll = isSaving && progress.Snapshots.Count == 0;
+            if (isOvertaken || (lacksAll && attempt < MaxAttempts)) continue;
+            if (lacksAll) Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
             var missingTo = progress.GetMissingTo(record);
             if (chain.Problem is null && missingTo > Math.Max(record.DeletedTo, progress.NewestSnapshot)
                 && await DeleteNotes.FindLossAsync(place.View, place.Id, cancellationToken).AnyContext() is { } loss)
@@ -171,6 +175,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         var listed = await snapshots.Router.RunAsync(
             view => snapshots.ListLightAsync(view, place.Id, SnapshotCriteria.All, cancellationToken), cancellationToken).AnyContext();
         progress.HasMissedSnapshot = false;
+        progress.HasPassedSnapshot = listed.Exists(next => next.Manifest.Basis?.SequenceNr > place.Record.Head);
         foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
         {
             if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(place, basis, cancellationToken).AnyContext()) continue;
@@ -200,6 +205,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
         /// <summary>Whether the actor has deleted or replaced a snapshot between its listing and its reading.</summary>
         public bool HasMissedSnapshot { get; set; }
+
+        /// <summary>Whether a snapshot was newer than the record.</summary>
+        public bool HasPassedSnapshot { get; set; }
 
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Scheduling;
@@ -41,6 +42,9 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     /// <summary>The ids that lack events at their start or between two lines, and a snapshot in their place.</summary>
     public List<string> IncompleteIds { get; } = [];
 
+    /// <summary>The projections that wait for a decision, because they may have had some of the events.</summary>
+    public List<string> StoppedProjections { get; private set; } = [];
+
     /// <summary>The ids with snapshots whose events were edited in the file.</summary>
     public IEnumerable<string> EditedIds => _ids.Where(id => id.Value.IsEdited && id.Value.Snapshots.Count > 0).Select(id => id.Key);
 
@@ -57,6 +61,11 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
         await check.FinishAsync(cancellationToken).AnyContext();
         _ids = check.Ids;
+
+        // Each cluster knows the projections. Without any, the import needs only the clusters of its ids.
+        if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
+            && await Registration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
+            StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
         var fresh = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
         foreach (var place in fresh.Select(id => id.Value.Place).DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();

@@ -20,10 +20,11 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     public Task DeleteAsync(long to, Func<long, bool>? mayExceed, CancellationToken cancellationToken) => router.RunAsync(
         async view =>
         {
-            var place = actor is null
-                ? (await IdPlace.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext()).RequireNotErasing()
-                : await actor.RequireCurrentAsync(view, cancellationToken).AnyContext();
-            to = EventDeleter.Limit(to, place.Record.Head, mayExceed);
+            var (place, limit) = actor is null
+                ? (await IdPlace.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
+                : await actor.RequireForDeleteAsync(view, cancellationToken).AnyContext();
+            place.RequireNotErasing();
+            to = EventDeleter.Limit(Math.Min(to, limit), place.Record.Head, mayExceed);
             if (to <= 0) return true;
             if (!place.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
             {

@@ -1,5 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
@@ -21,6 +22,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
 
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalRouter? Snapshots { get; init; }
+
+    /// <summary>Deletes the snapshots in another kind of store, while the id cannot recover.</summary>
+    public Func<Task>? EraseElsewhereAsync { get; init; }
 
     /// <summary>Gets a cluster's name and the members that it waits for, whenever those change.</summary>
     public Action<string, IReadOnlyList<string>>? OnWaiting { get; init; }
@@ -84,6 +88,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
         var marked = await BeginAsync(view, cancellationToken).AnyContext();
+        if (EraseElsewhereAsync is { } erase) await erase().AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
         foreach (var part in chain) await EraseAsync(part, marked.Contains(part), searchesIndexes, cancellationToken).AnyContext();
         await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
@@ -143,6 +148,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             searchesIndexes = true;
         }
 
+        await KeptEvents.EraseAsync(part, _id, revision, cancellationToken).AnyContext();
         if (searchesIndexes) await new IndexSearch(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
         var last = new TxnRequest
         {

@@ -63,7 +63,18 @@ internal sealed class Incarnation(string persistenceId)
     }
 
     /// <summary>Reads the record, and throws unless the stored events are still those of this actor.</summary>
-    public async Task<IdPlace> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken)
+    public async Task<IdPlace> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken) =>
+        (await RequireAsync(view, mayBeContinued: false, cancellationToken).AnyContext()).Place;
+
+    /// <summary>
+    /// Does the same, but also accepts a writer that has continued this actor's events. An actor that deletes its events and its snapshots
+    /// can stop before they are gone, and both deletes must still happen. They must end at the returned sequence number.
+    /// </summary>
+    public Task<(IdPlace Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
+        RequireAsync(view, mayBeContinued: true, cancellationToken);
+
+    private async Task<(IdPlace Place, long Limit)> RequireAsync(
+        JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
     {
         // A write of the actor can complete during the read.
         var known = _tip;
@@ -73,7 +84,11 @@ internal sealed class Incarnation(string persistenceId)
             : IdPlace.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
         var stored = place.Record;
         var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
-        return isOwn && stored.Head >= known.Head && !stored.IsErasing ? place : throw RecordErrors.Unexpected(stored, known.Head);
+        if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (place, long.MaxValue);
+        var last = FindBasis(known.Head);
+        var isContinued = mayBeContinued && stored.Head > known.Head && last.Writer != 0
+            && await new ChainReader(Journal!, isUrgent: false).ConfirmsAsync(place, last, cancellationToken).AnyContext();
+        return isContinued ? (place, known.Head) : throw RecordErrors.Unexpected(stored, known.Head);
     }
 
     private sealed record Tip(long Head, int Writer);

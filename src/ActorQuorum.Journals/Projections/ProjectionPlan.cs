@@ -14,18 +14,36 @@ internal sealed record ProjectionPlan(
     Func<SliceRange, IReadOnlyList<FoundEvent>, StoreTransaction, CancellationToken, Task> HandleAsync)
 {
     public const string Root = "akka-projections/";
+    public const long DefaultMaxKeptBytes = 64 << 20;
+
+    /// <summary>How long a worker that leaves can take for its batch, before the handler's token is cancelled.</summary>
+    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(20);
 
     public int BatchSize { get; init; } = 32;
 
-    /// <summary>Whether it goes on after a restore has lost events that it had handled.</summary>
+    public long MaxKeptBytes { get; init; } = DefaultMaxKeptBytes;
+
+    public TimeSpan MaxLag { get; init; } = TimeSpan.FromMinutes(1);
+
+    /// <summary>Whether it goes on after a restore, which can have lost events that it had handled.</summary>
     public bool ContinuesAfterRestore { get; init; }
 
     public TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(200);
 
     public TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>Gets each error after which a worker begins again.</summary>
-    public Action<SliceRange, Exception>? Failed { get; init; }
+    /// <summary>Gets each error of a worker, and each new problem of the process.</summary>
+    public Action<ProjectionProblem>? Failed { get; init; }
 
-    public string OffsetPrefix => $"{Root}{Name}/offsets/";
+    public Remedies Remedies => new(Name, Journal.Keys.Prefix);
+}
+
+/// <param name="Text">Whole sentences.</param>
+/// <param name="Cause">The exception, or null.</param>
+internal sealed record ProjectionProblem(string Text, Exception? Cause = null)
+{
+    /// <summary>Whether only an operator can end it.</summary>
+    public bool NeedsDecision { get; init; }
+
+    public static ProjectionProblem From(string subject, Exception cause) => new($"{subject}: {cause.Message.TrimEnd('.')}.", cause);
 }

@@ -1,78 +1,155 @@
 using System.Globalization;
 using ActorQuorum.Copies;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
-using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
 /// Runs this process's share of the workers of a projection. Each process keeps a leased key, and they deal the workers out in the order
-/// of those keys. The newest process decides the number of workers, so a rollout can change it. Two processes can disagree for a moment.
-/// The offsets fence one of them then.
+/// of those keys. The newest process decides the number of workers, so a rollout can change it. A worker begins only when no other process
+/// claims any of its slices. If a claim has ended with its lease, the offsets fence the former worker.
 /// </summary>
-internal sealed class ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
+internal sealed class ProjectionProcess
 {
     public const int MaxWorkers = SliceRange.Count;
 
-    private readonly Dictionary<SliceRange, Running> _running = [];
-    private readonly string _prefix = $"{ProjectionPlan.Root}{plan.Name}/processes/";
-    private volatile ProjectionWorker[] _workers = [];
-    private volatile Exception? _joinProblem;
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    public TimeSpan Lag => _workers.Select(worker => worker.Lag).DefaultIfEmpty().Max();
+    private readonly ProjectionPlan _plan;
+    private readonly int _workers;
+    private readonly TimeSpan _timeToLive;
+    private readonly string _id = FormattableString.Invariant($"{Scheduler.NewId():x16}");
+    private readonly ChangeSignal _changed = new();
+    private readonly TaskCompletionSource _begun = new(Scheduler.ContinueLater);
+    private readonly WorkerCrew _crew;
 
-    public Exception? Problem => _joinProblem ?? _workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null);
-
-    public int Workers => _workers.Length;
-
-    public async Task RunAsync(CancellationToken stop)
+    public ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
     {
-        Bytes key = FormattableString.Invariant($"{_prefix}{Scheduler.NewId():x16}");
-        var keeping = new LeasedKey(plan.Store, key, workers.ToString(CultureInfo.InvariantCulture), timeToLive, Scheduler.Time)
-        {
-            Stored = () => _joinProblem = null,
-            Failed = error => plan.Failed?.Invoke(SliceRange.All, _joinProblem = error),
-        }.KeepAsync(stop);
-        await using (var processes = new LocalCopy(plan.Store, StoreRange.StartingWith(_prefix)))
-            await FollowAsync(processes, key, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-        await RunOnlyAsync([]).AnyContext();
-        await keeping.AnyContext();
+        _plan = plan;
+        _workers = workers;
+        _timeToLive = timeToLive;
+        _crew = new(plan, _changed.Set);
+        Status = new(plan, _crew, _id);
     }
 
-    private async Task FollowAsync(LocalCopy processes, Bytes key, CancellationToken stop)
+    public ProjectionStatus Status { get; }
+
+    /// <summary>Completes after the first attempt to register the projection.</summary>
+    public Task Begun => _begun.Task;
+
+    /// <param name="stop">Lets the workers finish their batches, and then hands their slices over.</param>
+    /// <param name="abort">Ends the batches too.</param>
+    public async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
-        await foreach (var state in processes.FollowAsync(stop).AnyContext())
+        ProjectionFolder? folder = null;
+        for (var pauses = Backoff.Patient(); !stop.IsCancellationRequested; await pauses.PauseAsync(stop).AnyContext())
+            if (await TryAsync(async () => folder = await ProjectionFolder.OpenAsync(_plan, stop).AnyContext()).AnyContext())
+                break;
+        if (folder is null) return;
+        var count = _workers.ToString(CultureInfo.InvariantCulture);
+        await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
-            List<StoreEntry> all = [.. state.Entries.Values];
-            var place = all.FindIndex(entry => entry.Key == key);
-            var wanted = all.MaxBy(entry => entry.CreateRevision)?.Value.ToString();
-            if (!int.TryParse(wanted, CultureInfo.InvariantCulture, out var count) || count is < 1 or > MaxWorkers) count = workers;
-            var own = Enumerable.Range(0, count).Where(worker => place >= 0 && worker % all.Count == place);
-            await RunOnlyAsync([.. own.Select(worker => SliceRange.ForWorker(worker, count))]).AnyContext();
-        }
+            Failed = Status.OnFailed,
+            WorkAsync = async (lease, lost) =>
+            {
+                using var aborted = CancellationTokenSource.CreateLinkedTokenSource(lost, abort);
+                await WorkAsync(folder, lease, stop, aborted.Token).AnyContext();
+            },
+        }.KeepAsync(stop).AnyContext();
     }
 
-    private async Task RunOnlyAsync(List<SliceRange> wanted)
+    private async Task WorkAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
     {
-        var leaving = _running.Where(running => !wanted.Contains(running.Key)).ToList();
-        foreach (var (_, running) in leaving) await running.Stop.SignalAsync().AnyContext();
-        foreach (var (slices, running) in leaving)
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, lost);
+        using var ticks = Scheduler.Time.CreateTimer(_ => _changed.Set(), null, s_period, s_period);
+        var following = FollowAsync(folder, ended.Token);
+        while (!ended.IsCancellationRequested)
         {
-            await running.Task.AnyContext();
-            running.Stop.Dispose();
-            _running.Remove(slices);
+            await TryAsync(() => StepAsync(folder, lease, ended.Token, lost)).AnyContext();
+            await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        foreach (var slices in wanted.Where(slices => !_running.ContainsKey(slices)))
-        {
-            var worker = new ProjectionWorker(plan, slices);
-            var stop = new CancellationTokenSource();
-            _running[slices] = new(worker, stop, Scheduler.Run(() => worker.RunAsync(stop.Token)));
-        }
-
-        _workers = [.. _running.Values.Select(running => running.Worker)];
+        var problem = Status.OwnProblem?.Text ?? "";
+        await _crew.StopAsync().AnyContext();
+        await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private sealed record Running(ProjectionWorker Worker, CancellationTokenSource Stop, Task Task);
+    private async Task FollowAsync(ProjectionFolder folder, CancellationToken stop)
+    {
+        await using var control = new LocalCopy(_plan.Store, folder.Control);
+        await foreach (var _ in control.FollowAsync(stop).AnyContext()) _changed.Set();
+    }
+
+    /// <summary>Each step follows from the stored keys alone, so it repairs what a failed one has left.</summary>
+    private async Task StepAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
+    {
+        var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
+        folder = await folder.ReadAgainAsync(stop).AnyContext();
+
+        // The source is missing if somebody has deleted all keys, to begin again.
+        var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
+        if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source with { RaftId = folder.RaftId };
+        if (source != folder.Source)
+        {
+            await folder.TrySetAsync(source, position: null, stop).AnyContext();
+            return;
+        }
+
+        Status.OnRead(folder, clusters);
+        var reports = (folder.Claims.FirstOrDefault()?.Id ?? _id) == _id;
+        foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports, stop);
+        if (!Begun.IsCompleted) _ = BeginAsync();
+
+        var wanted = Status.MayWork ? Deal(folder) : [];
+        _crew.Keep(wanted);
+        List<SliceRange> taken = [.. _crew.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
+        var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
+        var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], Status.OwnProblem?.Text ?? "");
+        if (free.Count == 0 && folder.Has(claim, lease)) return;
+        if (await folder.TryClaimAsync(claim, lease, stop).AnyContext()) free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, lost));
+    }
+
+    private async Task BeginAsync()
+    {
+        await Task.WhenAll(Status.Registrars.Select(registrar => registrar.Round)).AnyContext();
+        _begun.TrySetResult();
+    }
+
+    private List<SliceRange> Deal(ProjectionFolder folder)
+    {
+        var all = folder.Processes;
+        var place = all.FindIndex(entry => $"{entry.Key}" == folder.ProcessPrefix + _id);
+        var wanted = all.MaxBy(entry => entry.CreateRevision)?.Value.ToString();
+        if (!int.TryParse(wanted, CultureInfo.InvariantCulture, out var count) || count is < 1 or > MaxWorkers) count = _workers;
+        var own = Enumerable.Range(0, count).Where(worker => place >= 0 && worker % all.Count == place);
+        return [.. own.Select(worker => SliceRange.ForWorker(worker, count))];
+    }
+
+    /// <summary>Reports the final position, because this process can be the last one.</summary>
+    private async Task LeaveAsync(ProjectionFolder folder, long lease, string problem)
+    {
+        using var timeout = new CancellationTokenSource(_plan.Store.Leases.LeaveTimeout, Scheduler.Time);
+        folder = await folder.ReadAgainAsync(timeout.Token).AnyContext();
+        await folder.TryClaimAsync(new(_id, [], problem), lease, timeout.Token).AnyContext();
+        foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports: true, timeout.Token);
+        await Task.WhenAll(Status.Registrars.Select(registrar => registrar.Round)).WaitAsync(timeout.Token).AnyContext();
+    }
+
+    private async Task<bool> TryAsync(Func<Task> step)
+    {
+        try
+        {
+            await step().AnyContext();
+            Status.OnSucceeded();
+            return true;
+        }
+        catch (Exception e) when (e is QuorumException or InvalidDataException or StaleRouteException or OperationCanceledException)
+        {
+            if (e is QuorumException or InvalidDataException) Status.OnFailed(e);
+            return false;
+        }
+    }
 }

@@ -1,31 +1,52 @@
+using System.Collections.Concurrent;
+using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Stores;
+using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>Projects the events of some slices. After any error it begins again from its stored offsets, so it misses no event.</summary>
-internal sealed class ProjectionWorker(ProjectionPlan plan, SliceRange slices)
+internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
 {
     private readonly Backoff _pauses = new(plan.MinBackoff, plan.MaxBackoff);
+    private readonly BatchRunner _batches = new(plan, slices);
+    private readonly LostOffsets _lost = new(plan.Journal);
+
+    /// <summary>The offsets that an operator has skipped, by the name of their cluster.</summary>
+    private readonly ConcurrentDictionary<string, IReadOnlyList<long>> _skipped = [];
 
     /// <summary>In UTC ticks: the time of the oldest unhandled event, or of a start or failure. Zero if caught up.</summary>
     private long _behindSince = Scheduler.UtcNow.Ticks;
 
+    private long _progressedAt = Scheduler.Time.GetTimestamp();
+    private volatile bool _hasCaughtUp;
+
+    /// <summary>The events that the handler has, for an error.</summary>
+    private List<FoundEvent> _batch = [];
+
     /// <summary>Why the worker has not made progress since it last failed, or null.</summary>
-    public Exception? Problem { get; private set; }
+    public ProjectionProblem? Problem { get; private set; }
 
     public TimeSpan Lag =>
         Volatile.Read(ref _behindSince) is not 0 and var since ? new(Math.Max(0, Scheduler.UtcNow.Ticks - since)) : TimeSpan.Zero;
 
-    public async Task RunAsync(CancellationToken stop)
+    /// <summary>Whether it makes progress through the events that were there at its start, as in a rebuild.</summary>
+    public bool IsCatchingUp =>
+        !_hasCaughtUp && Problem is null && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _progressedAt)) <= plan.MaxLag;
+
+    /// <param name="stop">Ends the work after the current batch.</param>
+    /// <param name="abort">Ends that batch too. <paramref name="stop"/> must be cancelled then.</param>
+    public async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
         while (!stop.IsCancellationRequested)
         {
             try
             {
-                await WorkAsync(stop).AnyContext();
+                _batch = [];
+                await WorkAsync(stop, abort).AnyContext();
             }
 #pragma warning disable CA1031 // The handler can throw anything.
             catch (Exception e)
@@ -40,104 +61,94 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, SliceRange slices)
         }
     }
 
-    private void Report(Exception problem)
+    private static string Describe(FoundEvent found) =>
+        FormattableString.Invariant($"event {found.Event.SequenceNr} of '{found.PersistenceId}', at the offset {found.OffsetText}");
+
+    private void Report(Exception error)
     {
-        Problem = problem;
-        plan.Failed?.Invoke(slices, problem);
+        var subject = _batch switch
+        {
+            [] => $"The worker for the slices {slices} fails",
+            [var only] => $"It fails for {Describe(only)}",
+            _ => $"It fails for {_batch.Count} events from {Describe(_batch[0])}",
+        };
+        Problem = ProjectionProblem.From(subject, error);
+        plan.Failed?.Invoke(Problem);
     }
 
-    private async Task WorkAsync(CancellationToken stop)
+    private async Task WorkAsync(CancellationToken stop, CancellationToken abort)
     {
-        var offsets = await WorkerOffsets.ClaimAsync(plan.Store, plan.OffsetPrefix, slices, stop).AnyContext();
-        var queries = new SlicedQueries(plan.Journal, IsLive: true) { Slices = slices, ReportsCatchingUp = true };
+        // A claim that was given up could arrive later, and fence the next worker.
+        var offsets = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
+        var queries = new SlicedQueries(plan.Journal, IsLive: true)
+        {
+            Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadKept = ReadKeptAsync,
+        };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try
         {
             await foreach (var page in queries.ByTagAsync(plan.Tag, offsets.Start, stop).AnyContext())
             {
                 List<FoundEvent> events = [.. page];
-                if (events is not [var first, ..])
-                {
-                    Volatile.Write(ref _behindSince, 0);
-                    Problem = null;
-                    continue;
-                }
+                if (events.Count == 0) OnCaughtUp();
 
                 // A position that is ahead of the query must not hide the events that follow a restore.
                 foreach (var found in offsets.Positions.Count > 1 ? events : [])
-                    if (checkedEras.Add((found.Cluster, Epoch.GetMark(found.Offset))))
-                        await RequireIssuedAsync(offsets, found.Cluster, stop).AnyContext();
-                Volatile.Write(ref _behindSince, Math.Clamp(first.Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
-                foreach (var batch in events.Chunk(plan.BatchSize)) await HandleAsync(offsets, batch, stop).AnyContext();
+                {
+                    if (checkedEras.Add((found.Cluster, Epoch.GetMark(found.Offset)))
+                        && await _lost.FindAsync(offsets.Positions, found.Cluster, stop).AnyContext() is { } loss)
+                        throw new UnknownOffsetException(loss.Message, loss.Offset, resumeOffset: 0) { Cluster = found.Cluster };
+                }
+
+                await HandleAsync(offsets, events, stop, abort).AnyContext();
             }
         }
-        catch (UnknownOffsetException unknown)
+        catch (UnknownOffsetException unknown) when (_batch.Count == 0)
         {
-            if (!await TryRewindAsync(offsets, unknown.Cluster, stop).AnyContext()) throw;
+            // At a restore, the query can have been ahead of the stored offsets.
+            if (plan.ContinuesAfterRestore) await _lost.RewindAsync(offsets, unknown.Cluster, stop).AnyContext();
+            if (await _lost.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
+                throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
+            if (offsets.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
         }
     }
 
-    private async Task HandleAsync(WorkerOffsets offsets, FoundEvent[] batch, CancellationToken stop)
+    private void OnCaughtUp()
     {
-        var unhandled = Array.FindAll(batch, found => !offsets.HasHandled(found));
-        var positions = offsets.Advance(batch[^1].Position ?? JournalPosition.After(batch[^1].Offset));
-        for (var conflicts = Backoff.Quick(); ; await Task.Delay(conflicts.Next(), Scheduler.Time, stop).AnyContext())
-        {
-            var writes = new StoreTransaction();
-            if (unhandled.Length > 0) await plan.HandleAsync(slices, unhandled, writes, stop).AnyContext();
-            if (await offsets.TryCommitAsync(writes, positions, stop).AnyContext()) break;
-        }
-
+        Volatile.Write(ref _behindSince, 0);
+        _hasCaughtUp = true;
         Problem = null;
-        _pauses.Reset();
     }
 
-    private async Task RequireIssuedAsync(WorkerOffsets offsets, int cluster, CancellationToken stop)
+    private async Task HandleAsync(WorkerOffsets offsets, List<FoundEvent> events, CancellationToken stop, CancellationToken abort)
     {
-        foreach (var offset in offsets.Positions.Select(position => position.GetOffset(cluster)).Distinct())
-            if (await FindLossAsync(cluster, offset, stop).AnyContext() is { } loss)
-                throw new UnknownOffsetException(loss.Message, offset, resumeOffset: 0) { Cluster = cluster };
+        for (var done = 0; done < events.Count;)
+        {
+            stop.ThrowIfCancellationRequested();
+            var next = events.GetRange(done, Math.Min(_batches.Size, events.Count - done));
+            Volatile.Write(ref _behindSince, Math.Clamp(next[0].Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
+            _batch = next.FindAll(found => !offsets.HasHandled(found) && !IsSkipped(found));
+            var positions = offsets.Advance(next[^1].Position ?? JournalPosition.After(next[^1].Offset));
+            if (!await _batches.TryRunAsync(_batch, offsets, positions, abort).AnyContext()) continue;
+            done += next.Count;
+            _batch = [];
+            Problem = null;
+            _pauses.Reset();
+            Volatile.Write(ref _progressedAt, Scheduler.Time.GetTimestamp());
+        }
     }
 
-    /// <summary>Returns true if the stored offsets are valid now. At a restore, the query can have been ahead of them.</summary>
-    private async Task<bool> TryRewindAsync(WorkerOffsets offsets, int cluster, CancellationToken stop)
+    private bool IsSkipped(FoundEvent found) =>
+        _skipped.TryGetValue(plan.Journal.Current!.Parts[found.Cluster].Name, out var offsets) && offsets.Contains(found.Offset);
+
+    /// <summary>An import halts the projection before it stores events. So this read, which follows theirs, keeps them out.</summary>
+    private async Task<List<FoundEvent>> ReadKeptAsync(JournalPart part, long after, long last, CancellationToken stop)
     {
-        List<JournalPosition> rewound = [];
-        foreach (var position in offsets.Positions)
-        {
-            var loss = await FindLossAsync(cluster, position.GetOffset(cluster), stop).AnyContext();
-            if (loss is not null && !(plan.ContinuesAfterRestore && (loss.ResumeOffset > 0 || loss.PrecedesAllEvents)))
-            {
-                throw new QuorumException(
-                    QuorumError.Refused,
-                    "a restore has lost events that the projection has handled, or its offsets belong to another journal. "
-                    + $"To rebuild it, delete its result and the keys below '{plan.OffsetPrefix}'. "
-                    + "To keep the effects of lost events, set ContinuesAfterRestore",
-                    loss);
-            }
-
-            rewound.Add(loss is null ? position : position.With(cluster, loss.ResumeOffset));
-        }
-
-        var knowsAllClusters = offsets.Start.Offsets.Length <= plan.Journal.Current!.Parts.Length;
-        return await offsets.TryCommitAsync(new(), rewound, stop).AnyContext() && knowsAllClusters;
-    }
-
-    private async Task<UnknownOffsetException?> FindLossAsync(int cluster, long offset, CancellationToken stop)
-    {
-        var part = plan.Journal.Current!.Parts[cluster];
-        var queries = new JournalQueries(part.Other, part.Keys, isLive: false)
-        {
-            CheckShare = (found, token) => plan.Journal.VerifyAsync(part, found, token),
-        };
-        try
-        {
-            await queries.RequireIssuedAsync(offset, stop).AnyContext();
-            return null;
-        }
-        catch (UnknownOffsetException loss)
-        {
-            return loss;
-        }
+        var reader = new StoreReader(part.Other, waitsForQuorum: true);
+        var stored = await Registration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
+        if (stored.HasOrder || plan.Remedies.FindHalt(stored, plan.Tag) is not null) throw new WorkerReplacedException();
+        _skipped[part.Name] = stored.Skipped;
+        if (stored.Account.KeptBytes == 0) return [];
+        return await new KeptEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();
     }
 }

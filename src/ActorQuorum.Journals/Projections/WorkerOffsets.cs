@@ -13,6 +13,8 @@ internal sealed class WorkerOffsets
     /// <summary>A transaction can have 128 conditions.</summary>
     private const int KeysPerStep = 100;
 
+    private const string Repair = "Set a position with `aq journal projections`.";
+
     private readonly QuorumStore _store;
     private readonly string _key;
     private long _revision;
@@ -60,6 +62,21 @@ internal sealed class WorkerOffsets
         }
     }
 
+    /// <summary>Returns the positions in all keys of a projection's offsets.</summary>
+    public static List<JournalPosition> Read(string prefix, IEnumerable<StoreEntry> entries)
+    {
+        List<JournalPosition> positions = [.. entries.SelectMany(Parse).DefaultIfEmpty(JournalPosition.Start)];
+        RequireAllSlices(prefix, positions);
+        return positions;
+    }
+
+    /// <summary>Adds the writes that give all slices one position, and so fence all workers.</summary>
+    public static void Replace(StoreTransaction writes, string prefix, JournalPosition position)
+    {
+        writes.Put(GetKey(prefix, 0), position.ToString());
+        writes.Request.Success.Add(Txn.Delete(StoreRange.StartingWith(prefix).Interval with { Start = ((Bytes)GetKey(prefix, 1)).Memory }));
+    }
+
     public bool HasHandled(FoundEvent found)
     {
         if (Positions.Count == 1) return false;
@@ -100,14 +117,14 @@ internal sealed class WorkerOffsets
     private static List<JournalPosition> Parse(StoreEntry entry) =>
     [
         .. entry.Value.ToString().Split(' ', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(text =>
-            JournalPosition.Parse(text) ?? throw new InvalidDataException($"The key '{entry.Key}' has no offset. Repair it.")),
+            JournalPosition.Parse(text) ?? throw new InvalidDataException($"The key '{entry.Key}' has no offset. {Repair}")),
     ];
 
     private static void RequireAllSlices(string prefix, List<JournalPosition> positions)
     {
         var starts = positions.Select(position => position.Slices.First).Append(SliceRange.Count);
         if (starts.SequenceEqual(positions.Select(position => position.Slices.Last + 1).Prepend(0))) return;
-        throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. To begin again, delete them all.");
+        throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. {Repair}");
     }
 
     private static List<JournalPosition> Cut(List<JournalPosition> positions, int first, int last) =>
@@ -131,5 +148,5 @@ internal sealed class WorkerOffsets
 }
 
 #pragma warning disable CA1032, CA1064 // Only the worker catches it.
-internal sealed class WorkerReplacedException() : Exception("Another worker has taken over some of the slices.");
+internal sealed class WorkerReplacedException() : Exception("Another worker has taken over some of the slices, or all must stop.");
 #pragma warning restore CA1032, CA1064

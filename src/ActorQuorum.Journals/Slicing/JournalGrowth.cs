@@ -115,6 +115,7 @@ internal sealed class JournalGrowth(JournalRouter router)
             // An interrupted run may have given it its share before a leap.
             if (map.Version - share.Version >= ReplacementCheck.Leap)
                 await router.Open(wanted with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
+            await Registration.CopyAllAsync(View.Parts[0], router.Open(wanted with { Id = share.Id }), cancellationToken).AnyContext();
             var planned = map.Plan(wanted with { Id = share.Id }, relieved);
             await DecideAsync(View.Parts[0], MapStep.Update, planned, cancellationToken).AnyContext();
         }

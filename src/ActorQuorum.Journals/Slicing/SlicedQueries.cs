@@ -19,6 +19,12 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="IndexMerge.ReportsCatchingUp"/>
     public bool ReportsCatchingUp { get; init; }
 
+    /// <inheritdoc cref="JournalQueries.PageEvents"/>
+    public int PageEvents { get; init; } = 1;
+
+    /// <inheritdoc cref="JournalQueries.ReadKept"/>
+    public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
+
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
@@ -130,6 +136,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     {
         Slices = Slices,
         ReportsCatchingUp = isLive is null,
+        PageEvents = PageEvents,
+        ReadKept = ReadKept is { } read ? (after, last, token) => read(part, after, last, token) : null,
         SharedEnd = isLive ?? IsLive ? part.SharedEnd : null,
         CheckShare = (found, token) => RepeatAsync(() => Router.ConfirmAsync(view, part, found, token), token),
     };

@@ -24,7 +24,13 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             var doomed = await snapshots.ListLightAsync(view, _id, criteria, cancellationToken).AnyContext();
             var kept = FindKept(criteria);
             var takesNewest = doomed.Exists(listed => listed.SequenceNr >= (kept?.SequenceNr ?? 0));
-            if (takesNewest && actor?.Journal is not null) await actor.RequireCurrentAsync(view: null, cancellationToken).AnyContext();
+            if (takesNewest && actor?.Journal is not null)
+            {
+                var (_, limit) = await actor.RequireForDeleteAsync(view: null, cancellationToken).AnyContext();
+                criteria = criteria with { MaxSequenceNr = Math.Min(criteria.MaxSequenceNr, limit) };
+                doomed.RemoveAll(listed => listed.SequenceNr > limit);
+            }
+
             if (kept is null) actor?.Snapshot = null;
             if (actor is null) doomed.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
             if (takesNewest) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();

@@ -70,12 +70,13 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         return bytes is null ? null : manifest.Payload with { Bytes = bytes };
     }
 
-    /// <summary>Returns a snapshot with all its bytes, or null if it has been deleted or replaced since it was listed.</summary>
+    /// <summary>Returns a snapshot with all its bytes, or one of the same events that has replaced it. Otherwise it returns null.</summary>
     public async Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken)
     {
         var (entry, _) = await new StoreReader(part.Other).GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken).AnyContext();
-        if (entry?.ModRevision != listed.ModifiedAt) return null;
+        if (entry is null) return null;
         var manifest = SnapshotManifest.Decode(entry);
+        if (manifest.Basis != listed.Manifest.Basis) return null;
         var payload = await ReadPayloadAsync(manifest, isUrgent: false, cancellationToken).AnyContext();
         return payload is null ? null : manifest with { Payload = payload.Value, Upload = null, ChunkedBytes = 0 };
     }

@@ -44,6 +44,11 @@ internal sealed class JournalOperatorRun
     /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
     public void Execute()
     {
+        _site.Network.HasFaults = false;
+        _site.Start("registration", _projections.ReportAsync);
+        RunToEnd();
+        _site.Network.HasFaults = true;
+        _site.Repeat("reporter", s_operatorPause, _projections.ReportAsync);
         for (var process = 1; process <= 2; process++)
         {
             var program = _site.Connect();
@@ -110,6 +115,7 @@ internal sealed class JournalOperatorRun
         for (var round = 0; await _projections.FindMissingAsync() is { } missing; round++)
         {
             Require(round < MaxRounds, "ProjectionsMissNothing", $"{missing}");
+            await _projections.ReportAsync();
             await Task.WhenAll(_projections.RunWorkersAsync(), _site.TryAsync("projection by hand", _projections.RunByHandAsync));
         }
     }

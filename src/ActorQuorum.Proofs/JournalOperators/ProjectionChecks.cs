@@ -1,3 +1,4 @@
+using System.Globalization;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
@@ -14,6 +15,7 @@ namespace ActorQuorum.Proofs.JournalOperators;
 internal sealed class ProjectionChecks
 {
     private const string Results = "results";
+    private const string Offsets = $"{ProjectionPlan.Root}sum/offsets/";
     private const int HandBatch = 5;
 
     private static readonly TimeSpan s_maxLife = TimeSpan.FromSeconds(2);
@@ -31,20 +33,31 @@ internal sealed class ProjectionChecks
         _store = site.Network.Open(Results);
     }
 
+    /// <summary>Does the work of the reporting process, and lets the projection go on after an import or a restore.</summary>
+    public async Task ReportAsync()
+    {
+        var plan = CreatePlan();
+        var admin = new ProjectionAdmin(plan.Journal);
+        var all = await admin.ReadAsync(plan.Name, default);
+        if (all.Any(stored => stored.Halt != Halt.None || stored.HasOrder)) await admin.OrderAsync(plan.Name, target: null, default);
+        for (var cluster = 0; cluster < all.Length; cluster++)
+        {
+            var registrar = new Registrar(plan, cluster);
+            registrar.Poll(await ProjectionFolder.OpenAsync(plan, default), reports: true, default);
+            await registrar.Round;
+        }
+    }
+
     public async Task RunWorkersAsync()
     {
         if (_mustRebuild) await RebuildAsync();
-        var plan = new ProjectionPlan("sum", _site.Connect().Journal, _store, Tag: null, HandleAsync)
-        {
-            BatchSize = 1 + (int)_site.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
-            Failed = OnFailed,
-        };
+        var plan = CreatePlan();
         var count = 1 + (int)_site.Random.Below(4);
         var workers = Enumerable.Range(0, count).Where(_ => _site.IsEnding || _site.Random.Below(4) > 0)
-            .Select(worker => new ProjectionWorker(plan, SliceRange.ForWorker(worker, count))).ToList();
+            .Select(worker => new ProjectionWorker(plan, Offsets, SliceRange.ForWorker(worker, count))).ToList();
         var life = _site.IsEnding ? s_maxLife : _site.Random.Between(TimeSpan.Zero, s_maxLife);
         using var stop = new CancellationTokenSource(life, Scheduler.Time);
-        await Task.WhenAll(workers.Select(worker => worker.RunAsync(stop.Token)));
+        await Task.WhenAll(workers.Select(worker => worker.RunAsync(stop.Token, stop.Token)));
     }
 
     public async Task RunByHandAsync()
@@ -100,8 +113,18 @@ internal sealed class ProjectionChecks
             }
         }
 
-        return null;
+        if (_site.Ledger.Restores > 0) return null;
+        var serials = seen.Select(name => int.Parse(name.Split('/')[^1], CultureInfo.InvariantCulture));
+        if (_site.Ledger.Untouched.Except(serials).ToList() is [var deleted, ..]) return $"the runner lacks the deleted event {deleted}";
+        var registrations = await new ProjectionAdmin(_site.Connect().Journal).ReadAsync("sum", default);
+        return registrations.Any(stored => stored.Account.KeptBytes > 0) ? "handled events are still kept" : null;
     }
+
+    private ProjectionPlan CreatePlan() => new("sum", _site.Connect().Journal, _store, Tag: null, HandleAsync)
+    {
+        BatchSize = 1 + (int)_site.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
+        Failed = OnFailed,
+    };
 
     private static string GetName(FoundEvent found) =>
         FormattableString.Invariant($"{Results}/{found.Cluster}/{found.Offset}/{GetSerial(found)}");
@@ -115,10 +138,11 @@ internal sealed class ProjectionChecks
         return Task.CompletedTask;
     }
 
-    private void OnFailed(SliceRange slices, Exception error)
+    private void OnFailed(ProjectionProblem problem)
     {
+        var error = problem.Cause!;
         Require(error is QuorumException or UnknownOffsetException, "NoUnexpectedError", $"a worker has failed: {error}");
-        _site.Trace($"the worker for {slices} fails: {error.Message}");
+        _site.Trace($"a worker fails: {problem.Text}");
         _mustRebuild |= error.InnerException is UnknownOffsetException;
     }
 

@@ -19,6 +19,9 @@ internal sealed class StateLedger
     /// <summary>The events that were gone until a restore. A projection may have passed their place meanwhile.</summary>
     public HashSet<int> Returned { get; } = [];
 
+    /// <summary>The acknowledged events that no operator has touched since. Their actors can have deleted them.</summary>
+    public IEnumerable<int> Untouched => _ids.Values.SelectMany(id => id.Untouched);
+
     public int Events => _states.Count;
 
     public int Recoveries { get; private set; }
@@ -35,6 +38,7 @@ internal sealed class StateLedger
 
     public void OnAcknowledged(Expectation before, int[] state)
     {
+        if (IsUndisturbed(before)) Get(before.Id).Untouched.Add(state[^1]);
         if (IsUndisturbed(before) && state.Length > Get(before.Id).Acknowledged.Length) Get(before.Id).Acknowledged = state;
     }
 
@@ -104,6 +108,7 @@ internal sealed class StateLedger
     private static void Disturb(Id known)
     {
         known.Acknowledged = [];
+        known.Untouched.Clear();
         known.Disturbances++;
     }
 
@@ -122,6 +127,8 @@ internal sealed class StateLedger
         public int Disturbances { get; set; }
 
         public int Busy { get; set; }
+
+        public List<int> Untouched { get; } = [];
 
         public int Imports { get; set; }
     }

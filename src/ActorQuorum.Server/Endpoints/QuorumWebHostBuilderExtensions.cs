@@ -24,8 +24,11 @@ public static class QuorumWebHostBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var served = Task.Run(() => ServedTestNode.StartAsync(node)).GetAwaiter().GetResult();
+        var endAnnouncement = TestQuorum.Announce(served.Address);
         return builder.UseSetting(TestQuorum.Setting, served.Address).ConfigureServices(services =>
         {
+            endAnnouncement();
+
             // The container disposes it last, because it creates it first.
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));
             services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestQuorum.CreateClient(served.Address)));

@@ -10,6 +10,9 @@ public sealed partial class SimulatedCluster
     private readonly List<ClusterHistory> _decisions;
     private readonly List<SimulatedNode> _soloNodes = [];
 
+    /// <summary>A restored node that has taken over the addresses of all nodes, or null.</summary>
+    internal SimulatedNode? Successor { get; set; }
+
     /// <summary>
     /// Turns a stopped node into a single-node cluster with a new cluster id, a higher term and a higher revision, as the
     /// <c>solo</c> command does. The old cluster continues without the node, and the new cluster has its own invariants. Use the

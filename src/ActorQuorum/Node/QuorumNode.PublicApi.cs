@@ -156,8 +156,12 @@ public sealed partial class QuorumNode
         }
     }
 
-    Task IEmbeddedNode.WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, CancellationToken cancellationToken) =>
-        WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken);
+    async Task IEmbeddedNode.WhileLeadingAsync(
+        Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken)
+    {
+        using var stalls = new StallWatch(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default));
+        await WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken).ConfigureAwait(false);
+    }
 
     IHealthCheck IEmbeddedNode.ReadyCheck => new ReadyCheck(this);
 

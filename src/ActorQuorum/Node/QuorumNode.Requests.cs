@@ -29,8 +29,8 @@ public sealed partial class QuorumNode : ILeaseKeeper
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         await QueryAsync(Copy(query, headerBytes: 0), consistency, batches: null, requester: null, cancellationToken).ConfigureAwait(false);
 
-    void ILeaseKeeper.KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done) =>
-        _instance.KeepAliveWithoutPool(id, timeout, done);
+    void ILeaseKeeper.AskWithoutPool(UrgentQuery query) =>
+        _instance.AskWithoutPool(query);
 
     ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         ProposeAsync(command, _batches, cancellationToken);

@@ -59,6 +59,9 @@ internal static class FeatureLevel
     /// <summary>A member that supports this level says in its messages whether it takes automatic backups.</summary>
     public const int BackupNotices = 11;
 
+    /// <summary>The first level at which a journal registers projections, and keeps deleted events for them.</summary>
+    public const int Projections = 11;
+
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 11;
 

@@ -4,6 +4,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -134,7 +135,7 @@ internal sealed class KeyValueStore
         var known = envelope.IsEmpty ? null : Retries.Begin(index, WriteAttempt.Create(envelope, caller, kind, request), caller);
         if (known is not null) return End(known);
         var written = Index.VersionsWritten;
-        if (Execute(index, kind, AppendBatch.AtLevel(Level, kind, request), caller) is not { } result) return null;
+        if (Execute(index, kind, JournalCommands.AtLevel(Level, kind, request), caller) is not { } result) return null;
         Compactions.OnCommandApplied(Index.VersionsWritten - written);
         return End(result);
     }

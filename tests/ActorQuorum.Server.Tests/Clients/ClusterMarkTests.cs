@@ -33,8 +33,9 @@ public sealed class ClusterMarkTests
         using var put = endpoint.Calls.AsyncUnaryCall(EtcdMethods.Put, null, default, new PutRequest { Key = ByteString.CopyFrom(1) });
         using var stream = endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
         var isRenewed = false;
-        var renewal = new LeaseRenewal(lease, null, 0, s_timeout, done => isRenewed = done) { Cluster = mark };
-        await Task.Run(() => endpoint.Link.Channel.KeepAliveWithoutPool(renewal));
+        var request = new LeaseKeepAliveRequest { ID = lease }.ToByteArray();
+        var renewal = new UrgentCall(EtcdMethods.LeaseKeepAlive.FullName, request, null, 0, s_timeout, got => isRenewed = got is [_, ..]);
+        await Task.Run(() => endpoint.Link.Channel.CallWithoutPool(renewal with { Cluster = mark }));
 
         foreach (var call in new Task[] { put.ResponseAsync, stream.ResponseStream.MoveNext() })
         {

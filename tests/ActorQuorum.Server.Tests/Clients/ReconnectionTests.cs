@@ -11,6 +11,7 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.Server.Tests.Auth;
 using ActorQuorum.Server.Tests.Listening;
 using ActorQuorum.Stores;
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -138,8 +139,12 @@ public sealed class ReconnectionTests
         (await RenewAsync(lease + 1)).ShouldBeFalse();
 
         // Without authentication, the node ignores the token. Its length needs several bytes.
-        Task<bool> RenewAsync(long id) =>
-            Scheduler.RunOnNewThread(() => BlockingKeepAlive.TrySend(dialer, new(id, new('t', 300), 0, Eventually.Deadline, _ => { })));
+        Task<bool> RenewAsync(long id) => Scheduler.RunOnNewThread(() =>
+        {
+            var request = new LeaseKeepAliveRequest { ID = id }.ToByteArray();
+            var call = new UrgentCall(EtcdMethods.LeaseKeepAlive.FullName, request, new('t', 300), 0, Eventually.Deadline, _ => { });
+            return LeaseKeepAliveResponse.Parser.ParseFrom(BlockingCall.Send(dialer, call)).TTL > 0;
+        });
     }
 
     [Fact]

@@ -44,7 +44,7 @@ public sealed class SlowConnectionTests
 
         public int Replacements { get; private set; }
 
-        public void KeepAliveWithoutPool(LeaseRenewal renewal) => renewal.Done(false);
+        public void CallWithoutPool(UrgentCall call) => call.Done(null);
 
         public void Reconnect() => Replacements++;
 

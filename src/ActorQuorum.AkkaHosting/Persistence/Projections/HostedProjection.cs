@@ -24,43 +24,53 @@ internal sealed class HostedProjection(
     /// <summary>The workers of a process that has crashed move after this time.</summary>
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);
 
+    /// <summary>The start waits this long for the registration, so that the first deletes of a new program keep their events.</summary>
+    private static readonly TimeSpan s_startPatience = TimeSpan.FromSeconds(3);
+
     private volatile ProjectionProcess? _process;
 
-    public void Start(ActorSystem system)
+    public async Task StartAsync(ActorSystem system)
     {
         var process = _process = new(CreatePlan(system), options.Workers, s_timeToLive);
         var stop = new CancellationTokenSource();
-        var running = Task.Run(() => RunAsync(system, process, stop.Token));
+        var abort = new CancellationTokenSource();
+        var running = Task.Run(() => RunAsync(system, process, stop.Token, abort.Token));
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, $"quorum-projection-{name}", async () =>
         {
             await stop.CancelAsync().ConfigureAwait(false);
             await running.ConfigureAwait(false);
             return Done.Instance;
         });
-        system.RegisterOnTermination(stop.Cancel);
+        system.RegisterOnTermination(() =>
+        {
+            stop.Cancel();
+            abort.Cancel();
+        });
+        await process.Begun.WaitAsync(s_startPatience, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(AkkaHealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        if (_process is not { } process) return Task.FromResult(HealthCheckResult.Degraded($"The projection '{name}' has not started."));
+        if (_process?.Status is not { } process)
+            return Task.FromResult(HealthCheckResult.Degraded($"The projection '{name}' has not started."));
         var lag = process.Lag;
         var problem = process.Problem;
         var status = problem is null ? HealthStatus.Healthy : HealthStatus.Degraded;
-        if (lag > options.MaxLag) status = context.Registration.FailureStatus;
-        var text = FormattableString.Invariant($"The projection '{name}' is {lag.TotalSeconds:0.#} s behind. {problem?.Message}").TrimEnd();
+        if (process.IsLate || problem?.NeedsDecision == true) status = context.Registration.FailureStatus;
+        var text = FormattableString.Invariant($"The projection '{name}' is {lag.TotalSeconds:0.#} s behind. {problem?.Text}").TrimEnd();
         Dictionary<string, object> data = new() { ["lag-seconds"] = lag.TotalSeconds, ["workers"] = process.Workers };
-        return Task.FromResult(new HealthCheckResult(status, text, problem, data));
+        return Task.FromResult(new HealthCheckResult(status, text, problem?.Cause, data));
     }
 
-    private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop)
+    private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop, CancellationToken abort)
     {
         // A meter would keep a simulated process in memory after its crash.
         using var meter = Scheduler.ProcessName is not null ? null : new Meter(new MeterOptions(MeterName) { Scope = system });
         KeyValuePair<string, object?> tag = new("projection", name);
         meter?.CreateObservableGauge(
-            "actorquorum.projection.lag", () => new Measurement<double>(process.Lag.TotalSeconds, tag),
+            "actorquorum.projection.lag", () => new Measurement<double>(process.Status.Lag.TotalSeconds, tag),
             "s", "The age of the oldest event that a worker of this process has not handled.");
-        await process.RunAsync(stop).ConfigureAwait(false);
+        await process.RunAsync(stop, abort).ConfigureAwait(false);
     }
 
     private ProjectionPlan CreatePlan(ActorSystem system)
@@ -78,8 +88,9 @@ internal sealed class HostedProjection(
             BatchSize = options.BatchSize,
             ContinuesAfterRestore = options.ContinuesAfterRestore,
             MaxBackoff = options.MaxBackoff,
-            Failed = (slices, error) =>
-                log.Warning(error, "The projection {0} has failed for the slices {1}, and will try again", name, slices),
+            MaxLag = options.MaxLag,
+            MaxKeptBytes = options.MaxKeptBytes,
+            Failed = problem => log.Warning(problem.Cause, "The projection {0} has a problem. {1}", name, problem.Text),
         };
 
         async Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> found, StoreTransaction writes, CancellationToken stop)

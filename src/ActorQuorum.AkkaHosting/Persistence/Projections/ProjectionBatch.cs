@@ -15,7 +15,7 @@ public sealed class ProjectionBatch
 
     /// <summary>
     /// Is committed with the offset after the handler returns, so its writes happen exactly once. If one of your conditions is false, the
-    /// handler gets the same events again. It has room for 127 conditions and 127 writes, and can write each key only once.
+    /// handler gets the same events again. If it writes a key twice, or has over 127 conditions or writes, it gets them in smaller batches.
     /// </summary>
     public StoreTransaction Transaction { get; internal init; } = null!;
 
@@ -28,6 +28,6 @@ public sealed class ProjectionBatch
     /// <summary>The slices of this worker. They change with the number of workers.</summary>
     public SliceRange Slices { get; internal init; } = SliceRange.All;
 
-    /// <summary>Is cancelled when the worker moves to another process, or the program stops.</summary>
+    /// <summary>Is cancelled when the worker has lost its slices, or 20 seconds after it was asked to move or to stop.</summary>
     public CancellationToken CancellationToken { get; internal init; }
 }

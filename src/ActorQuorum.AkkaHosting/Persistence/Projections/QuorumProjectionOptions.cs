@@ -1,5 +1,6 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.StateMachine.Appends.Slots;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting;
@@ -22,12 +23,18 @@ public sealed class QuorumProjectionOptions
     /// <summary>The health check fails while a worker of this process is further behind. The default is one minute.</summary>
     public TimeSpan MaxLag { get; set; } = TimeSpan.FromMinutes(1);
 
+    /// <summary>
+    /// The size of the deleted events that each cluster keeps until the projection has handled them, up to 1 GiB. The default is 64 MiB.
+    /// Beyond it, the projection misses events, and its health check fails.
+    /// </summary>
+    public long MaxKeptBytes { get; set; } = ProjectionPlan.DefaultMaxKeptBytes;
+
     /// <summary>The longest pause after an error, from 200 ms to an hour. The default is 30 seconds.</summary>
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>
-    /// Whether the projection goes on after a restore has lost events that it had handled. Its result then keeps their effects. By default,
-    /// it stops, and its health check says so.
+    /// Whether the projection goes on after a restore. That is right if its whole view is in <see cref="ProjectionBatch.Transaction"/>, and
+    /// in the journal's only cluster. Any other view keeps the effects of lost events. By default, it stops, and its health check says so.
     /// </summary>
     public bool ContinuesAfterRestore { get; set; }
 
@@ -38,6 +45,7 @@ public sealed class QuorumProjectionOptions
     {
         if (Workers is < 1 or > ProjectionProcess.MaxWorkers) return $"Workers is {Workers}: use 1 to 1,024";
         if (BatchSize is < 1 or > 10_000) return $"BatchSize is {BatchSize}: use 1 to 10,000";
+        if (MaxKeptBytes is < 1 or > ProjectionSlot.HighestLimitBytes) return $"MaxKeptBytes is {MaxKeptBytes}: use 1 byte to 1 GiB";
         if (MaxLag <= TimeSpan.Zero) return $"MaxLag is {MaxLag}: use a positive time";
         return MaxBackoff is { TotalMilliseconds: >= 200, TotalHours: <= 1 } ? null : $"MaxBackoff is {MaxBackoff}: use 200 ms to an hour";
     }

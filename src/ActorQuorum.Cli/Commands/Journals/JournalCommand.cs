@@ -20,7 +20,7 @@ internal static class JournalCommand
     {
         BuildList(), BuildShow(), BuildSizes(), BuildExport(), JournalRepairCommands.BuildImport(), JournalRepairCommands.BuildErase(),
         JournalClusterCommands.BuildClusters(), JournalClusterCommands.BuildGrow(), JournalClusterCommands.BuildAccept(),
-        JournalBackupCommands.BuildBackup(), JournalBackupCommands.BuildRestore(),
+        JournalBackupCommands.BuildBackup(), JournalBackupCommands.BuildRestore(), new JournalProjectionCommand().Build(),
     };
 
     private static DocumentedCommand BuildList() => WithAction(

@@ -32,7 +32,10 @@ internal static class JournalRepairCommands
                 OnWaiting = (cluster, members) => ErrorLine.Write(
                     $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. If one is down, start it or remove it."),
             };
-            JournalOutput.Print(persistenceId, await eraser.EraseAsync(parsed.GetValue(waits), CancellationToken.None), journal.Format);
+            var erased = await eraser.EraseAsync(parsed.GetValue(waits), CancellationToken.None);
+            JournalOutput.Print(persistenceId, erased, journal.Format);
+            if (erased.Snapshots == 0)
+                ErrorLine.Write("The id had no snapshots here. If another plugin stores them, delete them there too.");
         });
     }
 
@@ -52,6 +55,8 @@ internal static class JournalRepairCommands
                     + "edits, so such an id gets only the one that replaces its deleted events.");
             }
 
+            foreach (var name in import.StoppedProjections)
+                ErrorLine.Write($"The projection '{name}' may have had these events, and has stopped. See `aq journal projections`.");
             if (import.IncompleteIds.Count > 0)
             {
                 ErrorLine.Write(

@@ -80,7 +80,7 @@ internal sealed class Entrance(SimulatedCluster cluster, EntranceKind kind, Simu
 
     private static bool IsInHostName(char next) => char.IsAsciiLetterLower(next) || char.IsAsciiDigit(next) || next == '-';
 
-    private SimulatedNode Redirect(SimulatedNode node) => Strangers.GetValueOrDefault(node.Name)?.Node ?? node;
+    private SimulatedNode Redirect(SimulatedNode node) => Strangers.GetValueOrDefault(node.Name)?.Node ?? cluster.Successor ?? node;
 
     private SimulatedNode? ChooseReady()
     {

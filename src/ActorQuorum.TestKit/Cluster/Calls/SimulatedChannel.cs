@@ -34,24 +34,24 @@ internal sealed class SimulatedChannel(
     public void Dispose() => _closed.Cancel();
 
     /// <summary>It awaits nothing, and so needs only the process that runs it, which stands for the threads outside the pool.</summary>
-    public void KeepAliveWithoutPool(LeaseRenewal renewal)
+    public void CallWithoutPool(UrgentCall urgent)
     {
-        var options = new CallOptions(deadline: Scheduler.UtcNow + renewal.Timeout);
+        var options = new CallOptions(deadline: Scheduler.UtcNow + urgent.Timeout);
         var call = new SimulatedCall(entrance, link, SimulatedProcess.Current, options, CancellationToken.None);
-        var isRenewed = false;
-        call.Answered = answer => isRenewed |= answer is not null && LeaseKeepAliveResponse.Parser.ParseFrom(answer).TTL > 0;
-        call.Ended = () => renewal.Done(isRenewed);
-        if (_closed.IsCancellationRequested || entrance.Dial(address, renewal.DialNumber) is not { IsRunning: true } node)
+        byte[]? received = null;
+        call.Answered = answer => received ??= answer ?? [];
+        call.Ended = () => urgent.Done(received);
+        if (_closed.IsCancellationRequested || entrance.Dial(address, urgent.DialNumber) is not { IsRunning: true } node)
         {
             call.Cancel();
             return;
         }
 
         Metadata headers = [.. WatchProtocol.RequireLeader];
-        if (renewal.Token is not null) headers.Add("authorization", renewal.Token);
-        if (renewal.Cluster is { } cluster) headers.Add(ClusterMark.Header, cluster.ToString());
-        call.Open(entrance.GetServer(node), EtcdMethods.LeaseKeepAlive.FullName, headers, onBroken: static () => { });
-        call.Send(requests => requests.Add(new LeaseKeepAliveRequest { ID = renewal.Id }.ToByteArray()));
+        if (urgent.Token is not null) headers.Add("authorization", urgent.Token);
+        if (urgent.Cluster is { } cluster) headers.Add(ClusterMark.Header, cluster.ToString());
+        call.Open(entrance.GetServer(node), urgent.Method, headers, onBroken: static () => { });
+        call.Send(requests => requests.Add(urgent.Request));
         call.Send(requests => requests.End());
     }
 

@@ -34,7 +34,7 @@ internal sealed record Stranger(SimulatedNode Node, SimulatedServers Servers)
         return new(node, second.Servers);
     }
 
-    private static byte[] SaveBackup(SimulatedCluster cluster)
+    public static byte[] SaveBackup(SimulatedCluster cluster)
     {
         Requests.SnapshotExport? export = null;
         cluster.RunUntilLeader().Actors!.Export(new(opened => export = opened, static (_, _) => { }));

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Duties.Members;
 using ActorQuorum.Remoting.Messages;
@@ -48,11 +49,12 @@ internal sealed partial class RaftInstance
         return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
     }
 
-    /// <inheritdoc cref="ILeaseKeeper.KeepAliveWithoutPool"/>
-    public void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool> done)
+    /// <inheritdoc cref="ILeaseKeeper.AskWithoutPool"/>
+    public void AskWithoutPool(UrgentQuery query)
     {
-        if (HasEnded) done(false);
-        else Actors.Submit(new(RequestKind.Lease, Consistency.Linearizable, LeaseRequests.KeepAlive(id), timeout, new UrgentRenewal(done)));
+        var kind = Command.IsForLeader(query.Query) ? RequestKind.Lease : RequestKind.Query;
+        if (HasEnded) query.Done(null);
+        else Actors.Submit(new(kind, Consistency.Linearizable, query.Query, query.Timeout, new UrgentRenewal(query)));
     }
 
     public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) =>

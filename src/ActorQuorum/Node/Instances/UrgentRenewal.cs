@@ -1,17 +1,30 @@
 using ActorQuorum.Requests;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>Takes the answer to a keep-alive from the actors to its holder, without the thread pool.</summary>
-internal sealed class UrgentRenewal(Action<bool> done) : IReplyTo
+internal sealed class UrgentRenewal(UrgentQuery query) : IReplyTo
 {
-    public void Answer(CommandResult result) => Report(result.IsSuccess);
+    public void Answer(CommandResult result) => UrgentThreads.Run(() => query.Done(result));
 
-    public void AnswerFrom(KeyValueView view) => Report(isRenewed: false);
+    public void AnswerFrom(KeyValueView view) => UrgentThreads.Run(() => query.Done(Read(view)));
 
-    public void Fail(QuorumError error, string message) => Report(isRenewed: false);
+    public void Fail(QuorumError error, string message) => UrgentThreads.Run(() => query.Done(null));
 
-    private void Report(bool isRenewed) => UrgentThreads.Run(() => done(isRenewed));
+    private CommandResult? Read(KeyValueView view)
+    {
+        try
+        {
+            return view.Query(query.Query);
+        }
+#pragma warning disable CA1031 // No failure of the disk may end the process from a background thread.
+        catch (Exception)
+#pragma warning restore CA1031
+        {
+            return null;
+        }
+    }
 }

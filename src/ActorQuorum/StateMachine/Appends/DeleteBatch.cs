@@ -3,6 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Transactions;
+using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Appends;
 
@@ -52,6 +53,18 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     /// <summary>Returns the key that an entry has if it is not shared.</summary>
     public byte[] GetKey(DeletedEntry entry) =>
         [.. Keys.WriteIndexKey(stackalloc byte[PersistenceKeys.MaxKeyBytes], entry.Tag, entry.Epoch, Id, entry.LastSequenceNr)];
+
+    /// <summary>Returns the offset of the record's last event, or null if the index lacks the entry.</summary>
+    /// <exception cref="InvalidDataException">The entry is damaged.</exception>
+    public long? FindOffset(IKeyIndex index, DeletedEntry entry)
+    {
+        var stored = index.TryFind(GetKey(entry), out var own) ? own.Newest : FindShared(index, entry);
+        if (stored is not { ValueLength: <= MaxSharedBytes } || stored.CreateRevision != entry.Revision) return null;
+        var key = ByteString.CopyFrom(stored.Key);
+        var value = ByteString.CopyFrom(stored.Value.Span);
+        var entries = SharedEntry.Read(Keys.Index(entry.Tag), new() { Key = key, Value = value, CreateRevision = entry.Revision });
+        return entries.FindAll(next => next.Names(Id, entry.LastSequenceNr)) is [var found] ? found.LastOffset : null;
+    }
 
     /// <param name="index">The index.</param>
     /// <param name="revision">The new revision.</param>

@@ -21,6 +21,9 @@ internal sealed class ChangeScope(IKeyIndex index, PersistenceKeys keys, long re
 
     public bool IsRestored => share is not null && share.RaftId != raftId;
 
+    /// <summary>Whether the feature level permits projections.</summary>
+    public bool HasProjections { get; init; }
+
     public bool HasChanged { get; set; }
 
     public bool Owns(KeyName id) => share?.Owns(Slices.Of(id)) ?? true;

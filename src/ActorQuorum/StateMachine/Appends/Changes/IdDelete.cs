@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Changes;
 
 namespace ActorQuorum.StateMachine.Appends;
 
@@ -71,8 +72,10 @@ internal sealed record IdDelete(KeyName Id, long CreatedAt, long To) : IJournalS
         if (!isMeant || record.CreatedAt == 0) return ChangeResult.Outdated;
         var changed = To == Erasing ? record : record.Delete(To, Writer, NeedsSnapshot, isBeside: ChecksSnapshot);
         if (ChecksSnapshot && changed != record && scope.Index.Count(scope.Keys.Snapshots(Id, To)) == 0) return ChangeResult.NoSnapshot;
+        var copies = To == Erasing ? null : SlotKeeper.Plan(scope, Batch, Trim);
         var outcome = Batch?.Apply(scope.Index, scope.Revision, canErase: true) ?? Trim?.Apply(scope.Index, scope.Revision);
         scope.HasChanged = outcome?.HasChanged == true;
+        if (copies is not null) SlotKeeper.Store(scope, copies);
 
         // A step without events always writes the record. That wakes the live queries of releases that know no map.
         if (changed != record || outcome is null) scope.Put(Id, changed);

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Changes;
 
 namespace ActorQuorum.StateMachine.Appends;
 
@@ -17,7 +18,9 @@ internal sealed record IdErasure(KeyName Id, bool IsForOwner) : IJournalStep
     public ChangeResult Apply(ChangeScope scope)
     {
         if (IsForOwner && !scope.Owns(Id)) return ChangeResult.OtherCluster;
-        if (IsForOwner || scope.Find(scope.Keys.Head(Id)) is not null) scope.Put(Id, IdRecord.None with { IsErasing = true });
+        var exists = scope.Find(scope.Keys.Head(Id)) is not null;
+        if (exists) SlotKeeper.CountErasure(scope);
+        if (IsForOwner || exists) scope.Put(Id, IdRecord.None with { IsErasing = true });
         return ChangeResult.Done;
     }
 }

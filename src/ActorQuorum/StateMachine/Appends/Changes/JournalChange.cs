@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Changes;
 using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Transactions;
 
@@ -17,6 +18,9 @@ internal enum ChangeResult : byte
 
     /// <summary>No snapshot replaces the events of a delete.</summary>
     NoSnapshot = 3,
+
+    /// <summary>The journal can have no further projection.</summary>
+    TooManySlots = 4,
 }
 
 /// <summary>One kind of <see cref="JournalChange"/>.</summary>
@@ -41,6 +45,8 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     /// <inheritdoc cref="MapChange.RaftId"/>
     public long RaftId { get; private init; }
 
+    public bool IsForProjection => Step is SlotChange or SlotRelease;
+
     /// <summary>Returns null if the request is malformed.</summary>
     public static JournalChange? Read(ReadOnlyMemory<byte> request)
     {
@@ -59,6 +65,8 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
                 IdErasure.Kind => IdErasure.Read(ref reader, request),
                 Settlement.Kind => Settlement.Read(ref reader),
                 Separation.Kind => Separation.Read(ref reader),
+                SlotChange.Kind => SlotChange.Read(ref reader, request),
+                SlotRelease.Kind => SlotRelease.Read(ref reader, request),
                 _ => throw reader.Damaged(),
             };
             return reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), shareId, step) { RaftId = raftId } : null;
@@ -77,9 +85,12 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     }
 
     /// <inheritdoc cref="IJournalStep.Apply"/>
-    public WriteOutcome Apply(IKeyIndex index, long revision)
+    public WriteOutcome Apply(IKeyIndex index, long revision, bool hasProjections)
     {
-        var scope = new ChangeScope(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId);
+        var scope = new ChangeScope(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
+        {
+            HasProjections = hasProjections,
+        };
         var isMeant = (scope.Share?.Id ?? 0) == ShareId && !scope.IsRestored;
         if (!isMeant && Step is not Separation) return new(ShareGuard.Misrouted);
         byte[] answer = [(byte)Step.Apply(scope)];

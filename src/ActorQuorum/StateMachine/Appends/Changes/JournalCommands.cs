@@ -25,6 +25,12 @@ internal static class JournalCommands
         _ => RecordTrim.Read(request)?.Keys,
     };
 
+    /// <summary>Returns an empty request for one that the members at this level can take for malformed.</summary>
+    public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
+        kind == CommandKind.ChangeJournal && level < FeatureLevel.Projections && JournalChange.Read(request) is { IsForProjection: true }
+            ? default
+            : AppendBatch.AtLevel(level, kind, request);
+
     /// <exception cref="ValueUnavailableException">The index is unchanged.</exception>
     public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision, int level)
     {
@@ -40,7 +46,7 @@ internal static class JournalCommands
                 CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.IdRecords),
                 CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
                 CommandKind.NoteDelete => DeleteNote.Read(request)?.Apply(index, revision),
-                CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision),
+                CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.Projections),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
             return outcome ?? new(Refusal.MalformedMessage);

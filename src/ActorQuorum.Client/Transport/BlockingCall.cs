@@ -10,15 +10,16 @@ using Google.Protobuf;
 namespace ActorQuorum.Client.Transport;
 
 /// <summary>
-/// Renews a lease with one gRPC call on a blocking socket of its own. .NET's HTTP/2 client needs the thread pool, so this class writes
+/// Makes one gRPC call on a blocking socket of its own. .NET's HTTP/2 client needs the thread pool, so this class writes
 /// the few frames itself (RFC 9113). It decodes no headers: a call without the expected message has failed.
 /// </summary>
-internal static class BlockingKeepAlive
+internal static class BlockingCall
 {
     private const int FrameHeaderBytes = 9;
-    private const int MaxFrameBytes = 16 << 10;
+    private const int MaxAnswerBytes = 4 << 20;
     private const int MessageHeaderBytes = 5;
     private const byte CallStream = 1;
+    private const byte InitialWindowSize = 4;
 
     // The flags of frames.
     private const byte EndStream = 1;
@@ -32,53 +33,55 @@ internal static class BlockingKeepAlive
         Headers = 1,
         Reset = 3,
         Settings = 4,
+        WindowUpdate = 8,
     }
 
-    public static bool TrySend(Dialer dialer, LeaseRenewal renewal)
+    public static byte[]? Send(Dialer dialer, UrgentCall call)
     {
-        var (id, token, dialNumber, timeout, _) = renewal;
         try
         {
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            using var deadline = UrgentTime.Instance.CreateTimer(_ => socket.Dispose(), null, timeout, Timeout.InfiniteTimeSpan);
+            using var deadline = UrgentTime.Instance.CreateTimer(_ => socket.Dispose(), null, call.Timeout, Timeout.InfiniteTimeSpan);
             var host = dialer.Url.IdnHost;
-            socket.Connect(Dialer.Rotate(Dns.GetHostAddresses(host), dialNumber), dialer.Url.Port);
+            socket.Connect(Dialer.Rotate(Dns.GetHostAddresses(host), call.DialNumber), dialer.Url.Port);
             using Stream stream = dialer.Tls is null ? new NetworkStream(socket) : new SslStream(new NetworkStream(socket));
             (stream as SslStream)?.AuthenticateAsClient(dialer.Tls!.CreateOptions(host));
-            stream.Write(EncodeCall(dialer.Url, token, renewal.Cluster, new LeaseKeepAliveRequest { ID = id }.ToByteArray()));
-            var answer = LeaseKeepAliveResponse.Parser.ParseFrom(ReadMessage(stream));
-            return answer.ID == id && answer.TTL > 0 && (renewal.Cluster is not { } own || own.Id == answer.Header?.ClusterId);
+            stream.Write(EncodeCall(dialer.Url, call));
+            return ReadMessage(stream);
         }
 #pragma warning disable CA1031 // No failure of the network or of TLS may end the process from a background thread.
         catch (Exception)
 #pragma warning restore CA1031
         {
-            return false;
+            return null;
         }
     }
 
-    private static byte[] EncodeCall(Uri url, string? token, ClusterMark? cluster, byte[] request)
+    private static byte[] EncodeCall(Uri url, UrgentCall call)
     {
         byte[] headers =
         [
             .. EncodeHeader(":method", "POST"),
             .. EncodeHeader(":scheme", url.Scheme),
             .. EncodeHeader(":authority", url.Authority),
-            .. EncodeHeader(":path", "/etcdserverpb.Lease/LeaseKeepAlive"),
+            .. EncodeHeader(":path", call.Method),
             .. EncodeHeader("content-type", "application/grpc"),
             .. EncodeHeader("te", "trailers"),
             .. EncodeHeader("hasleader", "true"),
-            .. token is null ? [] : EncodeHeader("authorization", token),
-            .. EncodeHeader(ClusterMark.Header, cluster?.ToString() ?? ClusterMark.Any),
+            .. call.Token is null ? [] : EncodeHeader("authorization", call.Token),
+            .. EncodeHeader(ClusterMark.Header, call.Cluster?.ToString() ?? ClusterMark.Any),
         ];
         return
         [
             .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8,
-            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, []),
+            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, [0, InitialWindowSize, .. EncodeNumber(MaxAnswerBytes)]),
+            .. EncodeFrame(Frame.WindowUpdate, flags: 0, stream: 0, EncodeNumber(MaxAnswerBytes)),
             .. EncodeFrame(Frame.Headers, EndHeaders, CallStream, headers),
-            .. EncodeFrame(Frame.Data, EndStream, CallStream, [0, 0, 0, 0, (byte)request.Length, .. request]),
+            .. EncodeFrame(Frame.Data, EndStream, CallStream, [0, .. EncodeNumber(call.Request.Length), .. call.Request]),
         ];
     }
+
+    private static byte[] EncodeNumber(int number) => BitConverter.GetBytes(IPAddress.HostToNetworkOrder(number));
 
     private static byte[] EncodeFrame(Frame type, byte flags, byte stream, byte[] payload) =>
         [0, (byte)(payload.Length >> 8), (byte)payload.Length, (byte)type, flags, 0, 0, 0, stream, .. payload];
@@ -109,7 +112,7 @@ internal static class BlockingKeepAlive
             var length = BinaryPrimitives.ReadUInt32BigEndian(header) >> 8;
             var type = (Frame)header[3];
             var flags = header[4];
-            if (body.Length + length > MaxFrameBytes) return [];
+            if (body.Length + length > MaxAnswerBytes) throw new InvalidDataException();
             var payload = new byte[length];
             stream.ReadExactly(payload);
             if (type == Frame.Settings && flags != Acknowledges) stream.Write(EncodeFrame(Frame.Settings, Acknowledges, stream: 0, []));

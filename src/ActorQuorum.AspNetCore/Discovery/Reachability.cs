@@ -1,0 +1,111 @@
+using System.Collections.Concurrent;
+using System.Net;
+using System.Net.Sockets;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.AspNetCore.Discovery;
+
+/// <summary>Remembers for all clients of a program which replicas do not answer.</summary>
+internal sealed class Reachability
+{
+    /// <summary>The addresses of former replicas must not pile up.</summary>
+    private const int MaxAddresses = 10_000;
+
+    private readonly ConcurrentDictionary<DnsEndPoint, ReplicaAddress> _addresses = [];
+
+    public ReplicaAddress Of(Uri url)
+    {
+        var endpoint = new DnsEndPoint(url.IdnHost, url.Port);
+        if (_addresses.TryGetValue(endpoint, out var known)) return known;
+        if (_addresses.Count >= MaxAddresses) _addresses.Clear();
+        return _addresses.GetOrAdd(endpoint, new ReplicaAddress(endpoint));
+    }
+}
+
+/// <summary>The host and the port of a replica. Any thread can use this class.</summary>
+internal sealed class ReplicaAddress(DnsEndPoint endpoint)
+{
+    /// <summary>TCP repeats a lost handshake after a second.</summary>
+    private static readonly TimeSpan s_connectTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>By default, a replica that has crashed is listed for this long.</summary>
+    private static readonly TimeSpan s_suspicion = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private long _answers;
+    private long _failedAt;
+    private volatile bool _hasFailed;
+    private volatile bool _isDirect;
+    private Task<bool>? _probe;
+
+    public long Answers => Volatile.Read(ref _answers);
+
+    public bool IsSuspect => _hasFailed && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _failedAt)) < s_suspicion;
+
+    public static async ValueTask<Stream> OpenAsync(DnsEndPoint target, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        try
+        {
+            await socket.ConnectAsync(target, cancellationToken).ConfigureAwait(false);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    public bool Is(DnsEndPoint target) => target.Port == endpoint.Port && target.Host.Trim('[', ']') == endpoint.Host;
+
+    public void OnAnswered()
+    {
+        Interlocked.Increment(ref _answers);
+        _hasFailed = false;
+    }
+
+    public void Suspect()
+    {
+        Volatile.Write(ref _failedAt, Scheduler.Time.GetTimestamp());
+        _hasFailed = true;
+    }
+
+    /// <param name="isLimited">Whether to give up soon, because another replica can take the request.</param>
+    /// <param name="cancellationToken">Stops the attempt.</param>
+    public async ValueTask<Stream> ConnectAsync(bool isLimited, CancellationToken cancellationToken)
+    {
+        _isDirect = true;
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        if (isLimited) timeout.CancelAfter(s_connectTimeout);
+        try
+        {
+            return await OpenAsync(endpoint, timeout.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            throw new SocketException((int)SocketError.TimedOut);
+        }
+    }
+
+    /// <summary>Tries a new connection, one at a time. Behind a proxy or a program's own handler, it cannot tell.</summary>
+    public Task<bool> IsMachineGoneAsync()
+    {
+        if (!_isDirect) return Task.FromResult(false);
+        lock (_gate) return _probe = _probe is { IsCompleted: false } ? _probe : ProbeAsync();
+    }
+
+    /// <summary>A server that stops refuses new connections, but still finishes its requests.</summary>
+    private async Task<bool> ProbeAsync()
+    {
+        try
+        {
+            await using var connection = await ConnectAsync(isLimited: true, CancellationToken.None).ConfigureAwait(false);
+            return false;
+        }
+        catch (Exception error) when (error is SocketException or IOException)
+        {
+            return error is SocketException { SocketErrorCode: not SocketError.ConnectionRefused };
+        }
+    }
+}

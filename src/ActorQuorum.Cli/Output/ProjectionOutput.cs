@@ -1,0 +1,64 @@
+using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using Spectre.Console;
+
+namespace ActorQuorum.Cli.Output;
+
+/// <summary>Prints the projections of a journal.</summary>
+internal static class ProjectionOutput
+{
+    public static void Print(List<ProjectionReport> reports, OutputFormat format)
+    {
+        var rows = reports.ConvertAll(Summarize);
+        if (format == OutputFormat.Json)
+        {
+            JsonOutput.Print(json => json.WriteObjects(rows, row =>
+            {
+                json.WriteString("name", row.Name);
+                json.WriteString("tag", row.Tag);
+                json.WriteString("state", row.State);
+                json.WriteString("offset", row.Offset);
+                json.WriteNumber("lag_seconds", row.LagSeconds);
+                json.WriteNumber("kept_bytes", row.KeptBytes);
+                json.WriteString("problem", row.Problem);
+            }));
+            return;
+        }
+
+        var table = Tables.Create("projection", "events", "state", "lag", "kept");
+        foreach (var row in rows)
+        {
+            string[] cells =
+                [row.Name, EventOutput.Name(Remedies.DescribeQuery(row.Tag)), row.State, $"{row.LagSeconds} s", Show.Size(row.KeptBytes)];
+            if (format == OutputFormat.Simple) Console.WriteLine(string.Join(", ", cells));
+            else table.AddRow(Array.ConvertAll(cells, Markup.Escape));
+        }
+
+        if (format != OutputFormat.Simple) Tables.Print(table);
+        foreach (var row in rows.Where(row => row.Problem is not null))
+            Console.WriteLine($"{row.Name}: {EventOutput.Name(row.Problem!.ReplaceLineEndings(" "))}");
+    }
+
+    private static Row Summarize(ProjectionReport report)
+    {
+        var all = report.Clusters;
+        var first = all.First(stored => stored.Exists);
+        var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);
+        var halt = all.Select(stored => remedies.FindHalt(stored, stored.Slot.Tag)).FirstOrDefault(text => text is not null);
+        var reported = all.Select(stored => stored.Problem).FirstOrDefault(text => text.Length > 0);
+        var problem = all.Any(stored => stored.HasGap) ? $"{remedies.Gap} {halt ?? reported}".TrimEnd() : halt ?? reported;
+        var state = first.Halt == Halt.Removed ? "removed"
+            : halt is null && all.Any(stored => stored.HasOrder) ? "moving"
+            : all.All(stored => stored.IsIdle) ? "stopped"
+            : halt is not null ? "stopping"
+            : "active";
+        var offsets = Array.ConvertAll(all, stored => stored.Slot.Passed.Min(slices => slices.Offset));
+        var offset = offsets is [var only] ? $"{only}" : $"{new JournalPosition(SliceRange.All, 0, [.. offsets])}";
+        var lag = report.Next is { } next ? Math.Max(0, DateTime.UtcNow.Ticks - next.Event.Timestamp) / TimeSpan.TicksPerSecond : 0;
+        return new(first.Name, first.Slot.Tag, state, offset, lag, all.Sum(stored => stored.Account.KeptBytes), problem);
+    }
+
+    private sealed record Row(string Name, string? Tag, string State, string Offset, long LagSeconds, long KeptBytes, string? Problem);
+}

@@ -1,0 +1,11 @@
+namespace Microsoft.Extensions.DependencyInjection;
+
+/// <summary>Says what a key of a quorum gives if its value is a JSON object or array.</summary>
+public enum JsonSettings
+{
+    /// <summary>A section, exactly as the same text in <c>appsettings.json</c>.</summary>
+    AsSections,
+
+    /// <summary>A section that also has the text as its value. A library that accepts a value or a section takes the text.</summary>
+    AsSectionsAndText,
+}

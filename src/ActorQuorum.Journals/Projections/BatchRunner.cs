@@ -1,0 +1,92 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.Stores;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// Gives a worker's events to the handler, and commits them. It halves the size of its batches after each one that fails. That finds the
+/// event behind an error, and lets a handler go on whose writes do not fit into one transaction.
+/// </summary>
+internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
+{
+    private const int BatchesBeforeGrowth = 8;
+
+    /// <summary>Workers that write the same key get their turn well within this time.</summary>
+    private static readonly TimeSpan s_maxConflicts = TimeSpan.FromSeconds(5);
+
+    private int _successes;
+
+    public int Size { get; private set; } = plan.BatchSize;
+
+    /// <summary>Returns false if the events must come again in smaller batches.</summary>
+    public async Task<bool> TryRunAsync(
+        List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
+    {
+        var startedAt = Scheduler.Time.GetTimestamp();
+        var pauses = Backoff.Quick();
+        for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_maxConflicts; attempt++)
+        {
+            var writes = await HandleAsync(events, abort).AnyContext();
+
+            // The second write of a key may have built on a read, which does not see the first one.
+            if (RemoveOverwritten(writes) && events.Count > 1) return Shrink(events);
+            try
+            {
+                if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
+            }
+            catch (QuorumException e) when (events.Count > 1 && e.Error is QuorumError.Refused or QuorumError.TooLarge)
+            {
+                return Shrink(events);
+            }
+
+            await Task.Delay(pauses.Next(), Scheduler.Time, abort).AnyContext();
+        }
+
+        Shrink(events);
+        throw new QuorumException(QuorumError.Refused, "a condition of the handler's transaction stays false");
+    }
+
+    /// <summary>Keeps the last write of each key. Returns whether there were others.</summary>
+    private static bool RemoveOverwritten(StoreTransaction writes)
+    {
+        var all = writes.Request.Success;
+        var last = all.Reverse().DistinctBy(write => write.RequestPut?.Key ?? write.RequestDeleteRange.Key).Reverse().ToList();
+        if (last.Count == all.Count) return false;
+        all.Clear();
+        all.AddRange(last);
+        return true;
+    }
+
+    private async Task<StoreTransaction> HandleAsync(List<FoundEvent> events, CancellationToken abort)
+    {
+        try
+        {
+            var writes = new StoreTransaction();
+            if (events.Count > 0) await plan.HandleAsync(slices, events, writes, abort).AnyContext();
+            return writes;
+        }
+        catch
+        {
+            Shrink(events);
+            throw;
+        }
+    }
+
+    private bool Shrink(List<FoundEvent> failed)
+    {
+        Size = Math.Max(1, failed.Count / 2);
+        _successes = 0;
+        return false;
+    }
+
+    private bool Grow()
+    {
+        if (++_successes % BatchesBeforeGrowth == 0) Size = Math.Min(2 * Size, plan.BatchSize);
+        return true;
+    }
+}

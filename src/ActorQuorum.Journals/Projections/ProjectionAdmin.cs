@@ -1,0 +1,180 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Appends.Slots;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>A projection as its programs have last reported it.</summary>
+/// <param name="Clusters">Its registration in each cluster.</param>
+/// <param name="Next">The oldest event that it has not handled, or null.</param>
+internal sealed record ProjectionReport(Registration[] Clusters, FoundEvent? Next);
+
+/// <summary>An operator's commands for the projections of a journal. Each needs all clusters, and can be repeated.</summary>
+internal sealed class ProjectionAdmin(JournalRouter router)
+{
+    private const int MaxSkipped = 100;
+    private const int MaxSearchedEvents = 100_000;
+    private const int FirstPageIds = 32;
+
+    public async Task<List<string>> ListNamesAsync(CancellationToken cancellationToken)
+    {
+        var view = await router.RequireAllAsync(cancellationToken).AnyContext();
+        var names = await Task.WhenAll(view.Parts.Select(part => Registration.ListNamesAsync(part, cancellationToken))).AnyContext();
+        return [.. names.SelectMany(own => own).Distinct().Order(StringComparer.Ordinal)];
+    }
+
+    public async Task<Registration[]> ReadAsync(string name, CancellationToken cancellationToken)
+    {
+        var view = await router.RequireAllAsync(cancellationToken).AnyContext();
+        return await Task.WhenAll(view.Parts.Select(part => Registration.ReadAsync(part, name, cancellationToken))).AnyContext();
+    }
+
+    public async Task<ProjectionReport> DescribeAsync(string name, CancellationToken cancellationToken)
+    {
+        var clusters = await ReadAsync(name, cancellationToken).AnyContext();
+        List<FoundEvent> next = [];
+        foreach (var stored in clusters)
+            await foreach (var found in ReadUnhandledAsync(stored, cancellationToken).Take(1).AnyContext())
+                next.Add(found);
+        return new(clusters, next.Count == 0 ? null : next.MinBy(found => found.Event.Timestamp));
+    }
+
+    /// <summary>The programs confirm the stop with <see cref="Registration.IsIdle"/>.</summary>
+    public Task StopAsync(string name, CancellationToken cancellationToken) =>
+        ChangeAsync(name, (stored, _) => Stop(stored, Halt.ByOperator), cancellationToken);
+
+    /// <summary>Gives the order to go on from a position, or from the present one if that is null. It accepts each gap.</summary>
+    public async Task OrderAsync(string name, JournalPosition? target, CancellationToken cancellationToken)
+    {
+        if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
+        var order = (long)Scheduler.NewId();
+        await ChangeAsync(name, Order, cancellationToken).AnyContext();
+
+        Registration Order(Registration stored, int cluster)
+        {
+            var next = stored with
+            {
+                Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId, AcceptedLosses = stored.Account.Losses,
+            };
+
+            // An order that waits must not get lost, because its operator may have emptied the view.
+            if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
+            var slot = stored.Slot with { Passed = ProjectionSlot.At(target.GetOffset(cluster)) };
+            next = next with { Order = order, Target = target, Slot = slot };
+            return target == JournalPosition.Start ? next with { Begun = (stored.RaftId, stored.Account.Erasures), Skipped = [] } : next;
+        }
+    }
+
+    /// <summary>Returns the position after all stored events.</summary>
+    public async Task<JournalPosition> FindEndAsync(CancellationToken cancellationToken)
+    {
+        var view = await router.RequireAllAsync(cancellationToken).AnyContext();
+        var ends = view.Parts.Select(part => new JournalQueries(part.Other, part.Keys, isLive: false).ReadOffsetsAsync(cancellationToken));
+        return new(SliceRange.All, PassedMoves: 0, [.. (await Task.WhenAll(ends).AnyContext()).Select(end => end.Issued.Last)]);
+    }
+
+    /// <summary>Whether a rebuild would lack events. It can read the records of all ids.</summary>
+    public async Task<bool> HasDeletedEventsAsync(CancellationToken cancellationToken)
+    {
+        var heads = PersistenceKeys.WithPrefix(router.Keys.Key('h'));
+        foreach (var part in (await router.RequireAllAsync(cancellationToken).AnyContext()).Parts)
+        {
+            await foreach (var page in new StoreReader(part.Other).ReadPagesAsync(heads, FirstPageIds, cancellationToken).AnyContext())
+                if (page.Any(head => IdRecord.Decode(head).DeletedTo > 0))
+                    return true;
+        }
+
+        return false;
+    }
+
+    public async Task SkipAsync(string name, string persistenceId, long sequenceNr, CancellationToken cancellationToken)
+    {
+        foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
+        {
+            await foreach (var found in ReadUnhandledAsync(stored, cancellationToken).Take(MaxSearchedEvents).AnyContext())
+            {
+                if (found.PersistenceId != persistenceId || found.Event.SequenceNr != sequenceNr) continue;
+                await Registration.ChangeAsync(stored.Part, name, Skip, cancellationToken).AnyContext();
+                return;
+
+                Registration Skip(Registration now) => now with { Skipped = [.. now.Skipped.Union([found.Offset]).TakeLast(MaxSkipped)] };
+            }
+        }
+
+        throw new QuorumException(QuorumError.Refused, "that event is not among the projection's next ones. Take it from its error");
+    }
+
+    /// <summary>A mark stays, so that a program that still has the projection does not go on as if it had missed nothing.</summary>
+    public async Task RemoveAsync(string name, CancellationToken cancellationToken)
+    {
+        await ChangeAsync(name, Remove, cancellationToken).AnyContext();
+        foreach (var part in router.Current!.Parts) await new KeptEvents(part, name).ReleaseAllAsync(cancellationToken).AnyContext();
+
+        static Registration Remove(Registration stored, int cluster) =>
+            stored with { Halt = Halt.Removed, OrderedIn = 0, Begun = default, Slot = stored.Slot with { MaxKeptBytes = 0 } };
+    }
+
+    /// <summary>Stops the projections that can have had some of an import's events before. Returns their names.</summary>
+    public async Task<List<string>> StopForImportAsync(IReadOnlySet<string> tags, CancellationToken cancellationToken)
+    {
+        List<string> stopped = [];
+        foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
+        {
+            if (!(await ReadAsync(name, cancellationToken).AnyContext()).Any(IsAffected)) continue;
+            await ChangeAsync(name, (stored, _) => Stop(stored, Halt.AfterImport), cancellationToken).AnyContext();
+            stopped.Add(name);
+        }
+
+        return stopped;
+
+        bool IsAffected(Registration stored) => stored is { Exists: true, MayHaveForgotten: true, Halt: not Halt.Removed }
+            && (stored.Slot.Tag is not { } tag || tags.Contains(tag));
+    }
+
+    /// <summary>An operator's stop does not hide a weightier reason.</summary>
+    private static Registration Stop(Registration stored, Halt reason) =>
+        stored with { Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None };
+
+    private static async IAsyncEnumerable<FoundEvent> ReadUnhandledAsync(
+        Registration stored, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        var (part, name, slot) = stored;
+        var queries = new JournalQueries(part.Other, part.Keys, isLive: false)
+        {
+            Wants = entry => slot.Needs(entry.Id, entry.LastOffset),
+            ReadKept = (after, last, token) => new KeptEvents(part, name).ReadAsync(new(part.Other), SliceRange.All, after, last, token),
+        };
+        var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
+        var start = slot.Passed.Min(slices => slices.Offset);
+        if (!issued.Contains(start)) start = issued.FindEndBefore(start);
+        await foreach (var page in queries.ByTagAsync(slot.Tag, start, cancellationToken).AnyContext())
+            foreach (var found in page.Where(found => slot.Needs(KeyName.Of(found.PersistenceId), found.Offset)))
+                yield return found;
+    }
+
+    private async Task RequireIssuedAsync(JournalPosition target, CancellationToken cancellationToken)
+    {
+        var view = await router.RequireAllAsync(cancellationToken).AnyContext();
+        var isKnown = target.Slices == SliceRange.All && target.Offsets.Length <= view.Parts.Length
+            && target.PassedMoves <= (view.Map?.SealedMoves ?? 0);
+        for (var cluster = 0; isKnown && cluster < view.Parts.Length; cluster++)
+            isKnown = await new LostOffsets(router).FindAsync([target], cluster, cancellationToken).AnyContext() is null;
+        if (!isKnown)
+            throw new QuorumException(QuorumError.Refused, "that is no offset of this whole journal. Take one from `aq journal show`");
+    }
+
+    private Task<bool> ChangeAsync(string name, Func<Registration, int, Registration> change, CancellationToken cancellationToken) =>
+        router.RunAsync(
+            async _ =>
+            {
+                var view = await router.RequireAllAsync(cancellationToken).AnyContext();
+                foreach (var (cluster, part) in view.Parts.Index())
+                    await Registration.ChangeAsync(part, name, stored => change(stored, cluster), cancellationToken).AnyContext();
+                return await router.RequireAllAsync(cancellationToken).AnyContext() == view ? true : throw new StaleRouteException();
+            },
+            cancellationToken);
+}

@@ -1,0 +1,103 @@
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// Judges the whole projection from what one process has read. It finds no problem only if all slices have a worker that keeps up, and if
+/// that knowledge is fresh. Any thread can read it.
+/// </summary>
+internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, string processId)
+{
+    private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(10);
+
+    private volatile Reading? _reading;
+    private volatile ProjectionProblem? _failure;
+    private string? _logged;
+
+    /// <summary>One for each cluster.</summary>
+    public IReadOnlyList<Registrar> Registrars { get; private set; } = [];
+
+    public int Workers => crew.Workers.Count;
+
+    /// <summary>The lag of this process's workers, or the time for which some slices have had none.</summary>
+    public TimeSpan Lag => crew.Workers.Select(worker => worker.Lag).Append(Vacancy).Max();
+
+    /// <summary>Whether the lag exceeds its limit, apart from workers that are catching up.</summary>
+    public bool IsLate => Vacancy > plan.MaxLag || crew.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
+
+    public bool MayWork => Halt is null && !HasOrder;
+
+    /// <summary>The problem that the other processes and the operator learn from this one.</summary>
+    public ProjectionProblem? OwnProblem => Halt
+        ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
+        ?? (Lag <= plan.MaxLag ? null : new(IsLate ? "A worker is further behind than MaxLag." : "A worker is catching up."));
+
+    public ProjectionProblem? Problem => Halt ?? Gap ?? Waiting ?? OwnProblem ?? Failure ?? Unknown ?? OfOthers;
+
+    private IEnumerable<Registration> Registrations => Registrars.Select(registrar => registrar.Latest).OfType<Registration>();
+
+    private bool HasOrder => Registrations.Any(stored => stored.HasOrder);
+
+    private TimeSpan Vacancy => _reading?.VacantSince is { } since ? Scheduler.Time.GetElapsedTime(since) : TimeSpan.Zero;
+
+    private ProjectionProblem? Halt
+    {
+        get
+        {
+            var text = Registrations.Select(stored => plan.Remedies.FindHalt(stored, plan.Tag)).FirstOrDefault(halt => halt is not null);
+            if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
+                text ??= source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
+            return text is null ? null : new(text) { NeedsDecision = true };
+        }
+    }
+
+    private ProjectionProblem? Gap => Registrations.Any(stored => stored.HasGap) ? new(plan.Remedies.Gap) { NeedsDecision = true } : null;
+
+    private ProjectionProblem? Waiting => HasOrder
+        ? new("It gets a new position once all its workers have stopped. If the command for that was interrupted, run it again.")
+        : null;
+
+    private ProjectionProblem? Failure =>
+        _failure ?? Registrars.Select(registrar => registrar.Problem).FirstOrDefault(problem => problem is not null);
+
+    /// <summary>Each round of a registrar follows a read of the folder, so its age covers both.</summary>
+    private ProjectionProblem? Unknown => _reading is null || Registrars.Any(registrar => registrar.Age > s_maxAge)
+        ? new("Its state is not known, because a cluster has not answered.")
+        : null;
+
+    private ProjectionProblem? OfOthers =>
+        _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other
+            ? new($"In another process: {other.Problem}")
+            : null;
+
+    public void OnRead(ProjectionFolder folder, int clusters)
+    {
+        while (Registrars.Count < clusters) Registrars = [.. Registrars, new(plan, Registrars.Count)];
+        var claimed = folder.Claims.SelectMany(claim => claim.Slices).Sum(slices => slices.Last - slices.First + 1);
+        var isVacant = claimed < SliceRange.Count && folder.HasOnlyClaims;
+        _reading = new(folder, isVacant ? _reading?.VacantSince ?? Scheduler.Time.GetTimestamp() : null);
+    }
+
+    public void OnSucceeded()
+    {
+        _failure = null;
+        LogChange();
+    }
+
+    public void OnFailed(Exception error)
+    {
+        _failure = ProjectionProblem.From("It cannot use its keys", error);
+        LogChange();
+    }
+
+    /// <summary>The workers log their own errors.</summary>
+    private void LogChange()
+    {
+        var problem = Halt ?? Gap ?? Failure;
+        if (problem is not null && problem.Text != _logged) plan.Failed?.Invoke(problem);
+        _logged = problem?.Text;
+    }
+
+    private sealed record Reading(ProjectionFolder Folder, long? VacantSince);
+}

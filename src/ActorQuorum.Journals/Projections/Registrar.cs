@@ -1,0 +1,107 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Appends.Slots;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// Follows a projection's registration in one cluster, so a cluster that is down delays no other. One process also <i>reports</i>: it
+/// copies the position there, frees the events that were kept, and carries out orders. Two reporters at once do no harm.
+/// </summary>
+internal sealed class Registrar(ProjectionPlan plan, int cluster)
+{
+    private static readonly TimeSpan s_pauseAfterRefusal = TimeSpan.FromSeconds(10);
+
+    private long _readAt;
+    private long? _refusedAt;
+
+    public Registration? Latest { get; private set; }
+
+    public ProjectionProblem? Problem { get; private set; }
+
+    /// <summary>The last round. It does not throw.</summary>
+    public Task Round { get; private set; } = Task.CompletedTask;
+
+    /// <summary>The age of <see cref="Latest"/>.</summary>
+    public TimeSpan Age => Latest is null ? TimeSpan.MaxValue : Scheduler.Time.GetElapsedTime(Volatile.Read(ref _readAt));
+
+    /// <summary>Begins a round, unless one is running.</summary>
+    public void Poll(ProjectionFolder folder, bool reports, CancellationToken stop)
+    {
+        var isRefused = _refusedAt is { } time && Scheduler.Time.GetElapsedTime(time) < s_pauseAfterRefusal;
+        if (Round.IsCompleted && !isRefused) Round = RunAsync(folder, reports, stop);
+    }
+
+    private async Task RunAsync(ProjectionFolder folder, bool reports, CancellationToken stop)
+    {
+        try
+        {
+            var stored = await ReadAsync(stop).AnyContext();
+            if (reports && stored.HasOrder) await CarryOutAsync(folder, stop).AnyContext();
+            else if (reports || !stored.Exists)
+                await ReportAsync(stored, await folder.ReadAgainAsync(stop).AnyContext(), stop).AnyContext();
+            Problem = null;
+        }
+        catch (Exception e) when (e is QuorumException or InvalidDataException)
+        {
+            var isMissing = Latest is { Exists: false };
+            if (isMissing && e is QuorumException { IsTemporary: false }) _refusedAt = Scheduler.Time.GetTimestamp();
+            Problem = ProjectionProblem.From(isMissing ? "It can miss deleted events, as it is not registered" : "Its journal fails", e);
+        }
+        catch (Exception e) when (e is StaleRouteException or WorkerReplacedException or OperationCanceledException)
+        {
+            // The next round reads everything again.
+        }
+    }
+
+    private async Task<Registration> ReadAsync(CancellationToken stop)
+    {
+        var startedAt = Scheduler.Time.GetTimestamp();
+        var part = plan.Journal.Current!.Parts[cluster];
+        await plan.Journal.VerifyAsync(part, stop).AnyContext();
+        var stored = await Registration.ReadAsync(part, plan.Name, stop).AnyContext();
+        Volatile.Write(ref _readAt, startedAt);
+        return Latest = stored;
+    }
+
+    /// <summary>The folder must be newer than the registration. Otherwise a position from before an order could free events.</summary>
+    private async Task ReportAsync(Registration stored, ProjectionFolder folder, CancellationToken stop)
+    {
+        var passed = folder.ReadPositions().ConvertAll(position => new PassedSlices(position.Slices.Last, position.GetOffset(cluster)));
+        var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
+        if (stored.Halt != Halt.Removed)
+            next = next with { Slot = new(stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag, plan.MaxKeptBytes, passed) };
+        if (!stored.Exists && passed.TrueForAll(slices => slices.Offset == 0)) next = next with { Begun = (stored.RaftId, 0) };
+        await stored.TryReplaceAsync(next, stop).AnyContext();
+        if (!stored.Exists || stored.Account.KeptBytes > 0)
+            await KeptEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
+    }
+
+    /// <summary>The folder must be older than the order. It is then outdated once a later order is carried out.</summary>
+    private async Task CarryOutAsync(ProjectionFolder folder, CancellationToken stop)
+    {
+        var parts = plan.Journal.Current!.Parts;
+        var all = await Task.WhenAll(parts.Select(part => Registration.ReadAsync(part, plan.Name, stop))).AnyContext();
+        var own = all[cluster];
+        if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order)) return;
+        if (folder.Source?.Order != own.Order)
+        {
+            if (!folder.IsIdle || all.Take(cluster).Any(other => other.HasOrder)) return;
+            if (own.Target is null)
+            {
+                var offsets = await WorkerOffsets.ClaimAsync(plan.Store, folder.OffsetPrefix, SliceRange.All, stop).AnyContext();
+                for (var next = 0; next < parts.Length; next++)
+                    await new LostOffsets(plan.Journal).RewindAsync(offsets, next, stop).AnyContext();
+            }
+
+            if (!await folder.TrySetAsync(new(plan.Journal.Keys.Prefix, folder.RaftId, own.Order), own.Target, stop).AnyContext()) return;
+        }
+
+        var slot = own.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes };
+        await own.TryReplaceAsync(own with { OrderedIn = 0, Slot = slot }, stop).AnyContext();
+        await ReadAsync(stop).AnyContext();
+    }
+}

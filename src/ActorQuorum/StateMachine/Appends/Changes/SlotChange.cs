@@ -1,0 +1,32 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Slots;
+
+namespace ActorQuorum.StateMachine.Appends.Changes;
+
+/// <summary>Stores the slot of a projection, unless it has changed. A full journal accepts that, because it frees kept events.</summary>
+/// <param name="Name">The projection.</param>
+/// <param name="ModifiedAt">The revision that the sender has read, or zero for a new slot.</param>
+/// <param name="Value">It begins with a <see cref="ProjectionSlot"/>.</param>
+internal sealed record SlotChange(KeyName Name, long ModifiedAt, ReadOnlyMemory<byte> Value) : IJournalStep
+{
+    public const int Kind = 6;
+
+    public static SlotChange Read(ref PackedReader reader, ReadOnlyMemory<byte> request)
+    {
+        var change = new SlotChange(reader.Name(request), reader.Number(), reader.Bytes(request));
+        return change.Value.Length <= ProjectionSlot.MaxValueBytes ? change : throw reader.Damaged();
+    }
+
+    public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Name.Span).Number(ModifiedAt).Bytes(Value.Span);
+
+    public ChangeResult Apply(ChangeScope scope)
+    {
+        var keys = new SlotKeys(scope.Keys, Name);
+        if ((scope.Find(keys.Slot)?.ModRevision ?? 0) != ModifiedAt) return ChangeResult.Outdated;
+        if (ModifiedAt == 0 && scope.Index.Count(SlotKeys.GetAll(scope.Keys)) >= 2 * ProjectionSlot.MaxPerJournal)
+            return ChangeResult.TooManySlots;
+        if (scope.Find(keys.Account) is null) scope.Put(keys.Account, default(SlotAccount).Encode());
+        scope.Put(keys.Slot, Value.ToArray());
+        return ChangeResult.Done;
+    }
+}

@@ -1,0 +1,88 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Slots;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Appends.Changes;
+
+/// <summary>
+/// Gives each projection a copy of the deleted records that it has not passed. The copy appears in the revision of the delete, so a reader
+/// that looks at the index first, and then at the copies, misses nothing. Recoveries and queries never see the copies.
+/// </summary>
+internal static class SlotKeeper
+{
+    /// <summary>Returns the keys to write after a delete or a trim, or null. It changes nothing.</summary>
+    public static OrderedDictionary<ByteString, byte[]>? Plan(ChangeScope scope, DeleteBatch? batch, RecordTrim? trim)
+    {
+        if (ReadSlots(scope) is not { } slots) return null;
+        OrderedDictionary<ByteString, byte[]> writes = [];
+        foreach (var (keys, slot, before) in slots)
+        {
+            var tag = slot.Tag is null ? default : KeyName.Of(slot.Tag);
+            if ((batch ?? Describe(scope, trim, tag)) is not { } deleted) continue;
+            var account = before;
+            foreach (var entry in deleted.Entries.Where(entry => entry.Tag.Span.SequenceEqual(tag.Span)))
+            {
+                if (deleted.FindOffset(scope.Index, entry) is not { } offset || !slot.Needs(deleted.Id, offset)) continue;
+                var key = keys.GetKept(offset, deleted.Id, entry.LastSequenceNr);
+
+                // A copy from before a trim has more events.
+                if (writes.ContainsKey(key) || scope.Find(key) is not null) continue;
+                if (scope.Find(scope.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
+                var keptBytes = account.KeptBytes + SlotAccount.KeyBytes + record.ValueLength;
+                var fits = keptBytes <= slot.MaxKeptBytes;
+                if (fits) writes[key] = record.Value.ToArray();
+                account = fits ? account with { KeptBytes = keptBytes } : account with { Losses = account.Losses + 1 };
+            }
+
+            if (account != before) writes[keys.Account] = account.Encode();
+        }
+
+        return writes;
+    }
+
+    public static void Store(ChangeScope scope, OrderedDictionary<ByteString, byte[]> writes)
+    {
+        foreach (var (key, value) in writes) scope.Put(key, value);
+    }
+
+    /// <summary>An erased id leaves no trace. So only this count tells that an import can repeat events.</summary>
+    public static void CountErasure(ChangeScope scope)
+    {
+        foreach (var (keys, _, account) in ReadSlots(scope) ?? [])
+            scope.Put(keys.Account, (account with { Erasures = account.Erasures + 1 }).Encode());
+    }
+
+    public static SlotAccount ReadAccount(ChangeScope scope, SlotKeys keys) =>
+        scope.Find(keys.Account) is { } stored ? SlotAccount.Decode(stored.Key, stored.Value.Span) : default;
+
+    private static DeleteBatch? Describe(ChangeScope scope, RecordTrim? trim, KeyName tag)
+    {
+        if (trim is null || scope.Find(scope.Keys.Record(trim.Id, trim.LastSequenceNr)) is not { } record) return null;
+        var epoch = (int)new PackedReader(record.Key, record.Value.Span).Number();
+        return new(scope.Keys, trim.Id, [new(tag, epoch, record.CreateRevision, trim.LastSequenceNr)]);
+    }
+
+    private static List<(SlotKeys Keys, ProjectionSlot Slot, SlotAccount Account)>? ReadSlots(ChangeScope scope)
+    {
+        if (!scope.HasProjections) return null;
+        List<(SlotKeys, ProjectionSlot, SlotAccount)>? slots = null;
+        using var scan = scope.Index.Scan(SlotKeys.GetAll(scope.Keys));
+        for (var count = 0; count < 2 * ProjectionSlot.MaxPerJournal && scan.MoveNext(); count++)
+        {
+            var stored = scan.Current.Newest;
+            if (SlotKeys.FromKey(scope.Keys, stored.Key) is not { } keys || stored.ValueLength > ProjectionSlot.MaxValueBytes) continue;
+            try
+            {
+                var reader = new PackedReader(stored.Key, stored.Value.Span);
+                var slot = ProjectionSlot.Read(ref reader);
+                if (slot.MaxKeptBytes > 0) (slots ??= []).Add((keys, slot, ReadAccount(scope, keys)));
+            }
+            catch (InvalidDataException)
+            {
+                // A damaged slot must not stop deletes and erasures. Its projection reports it.
+            }
+        }
+
+        return slots;
+    }
+}

@@ -1,0 +1,138 @@
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Hosting;
+using Akka.Actor;
+using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Microsoft.Extensions.ServiceDiscovery;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>A service with settings, a registration, a leader that writes events, and a projection into an outside view.</summary>
+internal sealed class Application(SimulatedCluster cluster, string name)
+{
+    public const string Projection = "view";
+
+    /// <summary>The lag that the projection may have, plus the time until a crashed process is noticed.</summary>
+    private static readonly TimeSpan s_statedLag = TimeSpan.FromSeconds(5 + 15);
+
+    public static string[] Ids { get; } = ["ann", "bob", "cy"];
+
+    public string Name => name;
+
+    public bool Deletes { get; init; }
+
+    public long MaxKeptBytes { get; init; } = 1 << 20;
+
+    public bool IsWriting { get; set; }
+
+    public List<SimulatedProgram> Hosts { get; } = [];
+
+    public OutsideView View { get; } = new();
+
+    /// <summary>The host whose leader service has begun last, and that service's token.</summary>
+    public (string Host, CancellationToken Token) Leader { get; private set; }
+
+    /// <summary>How often a host has found no replica.</summary>
+    public int EmptyLists { get; set; }
+
+    private int Starts { get; set; }
+
+    public static async Task<HealthReportEntry> CheckAsync(IServiceProvider services, bool isProjection) =>
+        (await services.GetRequiredService<HealthCheckService>()
+            .CheckHealthAsync(check => check.Name.Contains(Projection) == isProjection && !check.Name.StartsWith("akka")))
+        .Entries.Values.MinBy(entry => entry.Status);
+
+    public static int GetDiscount(ProgramContext program) =>
+        program.Services.GetRequiredService<IOptionsMonitor<Prices>>().CurrentValue.Discount;
+
+    public void AddHost()
+    {
+        var workers = 1 + cluster.Random.Next(3);
+        var host = cluster.StartHost($"{name}-{++Starts}", builder => Register(builder, workers));
+        Hosts.Add(host);
+        cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 60);
+    }
+
+    public async Task<List<string>> ListReplicasAsync(ProgramContext program)
+    {
+        var found = await program.Services.GetRequiredService<ServiceEndpointResolver>().GetEndpointsAsync($"http://{name}", default);
+        return [.. found.Endpoints.Select(next => next.EndPoint).OfType<UriEndPoint>().Select(next => next.Uri.Host)];
+    }
+
+    /// <summary>Recovers an actor, adds some events, and returns its state.</summary>
+    public async Task<string> UseAsync(ProgramContext program, string id, string letters = "")
+    {
+        var system = program.Services.GetRequiredService<ActorSystem>();
+        var actor = system.ActorOf(Props.Create<Account>(id, Deletes));
+        system.Scheduler.ScheduleTellOnce(TimeSpan.FromSeconds(5), actor, PoisonPill.Instance, ActorRefs.NoSender);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(5), program.Time);
+        return await actor.Ask<string>(letters, timeout.Token);
+    }
+
+    private void Register(IHostApplicationBuilder builder, int workers)
+    {
+        builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");
+        builder.Services.AddOptions<Prices>().BindConfiguration("Prices").KeepLastValid();
+        builder.Services.AddHealthChecks().AddActorQuorum("ready");
+        builder.Services.AddQuorumDiscovery().AddQuorumRegistration(name, new() { HealthChecks = check => check.Name == "ready" });
+        builder.Services.AddAkka(name, (akka, services) => akka
+            .WithQuorum(services.GetRequiredService<QuorumStore>())
+            .WithQuorumPersistence(options => options.KeyPrefix = name)
+            .WithQuorumProjection(
+                Projection, ProjectionQuery.ByTag(Account.Tag),
+                batch => View.HandleAsync(batch, services.GetRequiredService<ProgramContext>()),
+                options =>
+                {
+                    options.Workers = workers;
+                    options.MaxLag = options.MaxBackoff = TimeSpan.FromSeconds(5);
+                    options.MaxKeptBytes = MaxKeptBytes;
+                }));
+        builder.Services.AddSingleton(this).AddLeaderHostedService<Writer>($"leader-{name}").AddHostedService<Monitor>();
+    }
+
+    private async Task WriteAsync(ProgramContext program, CancellationToken stop)
+    {
+        Leader = (program.Name, stop);
+        for (; ; await Task.Delay(TimeSpan.FromMilliseconds(program.Random.Next(1500)), program.Time, stop))
+        {
+            if (!IsWriting) continue;
+            var id = Ids[program.Random.Next(Ids.Length)];
+            var writing = UseAsync(program, id, program.Random.GetString("abcdefghijklmnop", 1 + program.Random.Next(3)));
+            await ((Task)writing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            if (writing.IsCompletedSuccessfully) View.Acknowledged.Add((id, (await writing).Length, cluster.Now));
+        }
+    }
+
+    private async Task MonitorAsync(ProgramContext program, CancellationToken stop)
+    {
+        while (true)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(500), program.Time, stop);
+            if (await ListReplicasAsync(program) is []) EmptyLists++;
+            var due = cluster.Now - s_statedLag;
+            if (await CheckAsync(program.Services, isProjection: true) is not { Status: HealthStatus.Healthy }) continue;
+            View.Acknowledged.Where(next => next.At < due && View.Rows.GetValueOrDefault(next.Id).Number < next.Number)
+                .ShouldBeEmpty("a healthy projection lacks events");
+        }
+    }
+
+    internal sealed class Prices
+    {
+        public int Discount { get; set; }
+    }
+
+    private sealed class Writer(Application application, ProgramContext program) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => application.WriteAsync(program, stoppingToken);
+    }
+
+    private sealed class Monitor(Application application, ProgramContext program) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => application.MonitorAsync(program, stoppingToken);
+    }
+}

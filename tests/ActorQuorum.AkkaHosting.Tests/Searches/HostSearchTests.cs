@@ -1,0 +1,75 @@
+using ActorQuorum.TestKit.Searches;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>Real hosts run under faults and operators. One rule holds everywhere: what reports Healthy equals the truth.</summary>
+public sealed class HostSearchTests
+{
+    private static readonly SearchOptions s_options = new()
+    {
+        Seeds = 8, Duration = TimeSpan.FromSeconds(15), Tolerates = error => error.GetBaseException() is IOException,
+    };
+
+    /// <summary>Each seed has the next episode in turn, and one that it draws.</summary>
+    [Fact]
+    [Trait("Length", "long")]
+    public void Whatever_is_healthy_equals_the_truth() => FaultSearch.Run((cluster, faults) =>
+    {
+        var random = cluster.Random;
+        var shop = Start(new(cluster, "shop") { Deletes = random.Next(2) == 0, MaxKeptBytes = random.Next(4) == 0 ? 1500 : 1 << 20 }, 2);
+        var billing = random.Next(3) == 0 ? Start(new(cluster, "billing") { Deletes = true }, hosts: 1) : null;
+        faults.Run();
+        new Operator(cluster, shop).Check();
+
+        var episodes = new Episodes(cluster, shop);
+        Action[] all =
+        [
+            () => episodes.Deploy(3), episodes.Hang, episodes.Outage, episodes.Edit, episodes.LoseDatabase, episodes.Repair,
+            episodes.Export,
+        ];
+        var turn = (int)(cluster.Seed % 8);
+        all[random.Next(all.Length)]();
+        (turn < all.Length ? all[turn] : episodes.Restore)();
+        if (billing is not null) new Operator(cluster, billing).Check(turn < all.Length ? null : "restore");
+    }, s_options);
+
+    [Theory]
+    [Trait("Length", "medium")]
+    [InlineData("ten deploys")]
+    [InlineData("hang")]
+    [InlineData("outage")]
+    [InlineData("edit")]
+    [InlineData("retention")]
+    [InlineData("gap")]
+    [InlineData("two journals")]
+    [InlineData("repair")]
+    [InlineData("export")]
+    [InlineData("restore")]
+    public void One_episode_passes_without_other_faults(string name) => FaultSearch.Run((cluster, faults) =>
+    {
+        var shop = Start(new(cluster, "shop") { Deletes = name is "retention" or "gap", MaxKeptBytes = name == "gap" ? 1 : 1 << 20 }, 2);
+        var billing = name == "two journals" ? Start(new(cluster, "billing"), hosts: 1) : null;
+        faults.Run();
+        var episodes = new Episodes(cluster, shop);
+        Action episode = name switch
+        {
+            "ten deploys" => () => episodes.Deploy(10),
+            "hang" => episodes.Hang,
+            "outage" => episodes.Outage,
+            "edit" => episodes.Edit,
+            "repair" => episodes.Repair,
+            "export" => episodes.Export,
+            "restore" => episodes.Restore,
+            "two journals" => () => Array.ForEach([shop, billing!], next => new Operator(cluster, next).Check()),
+            _ => episodes.LoseDatabase,
+        };
+        episode();
+    }, s_options with { Seeds = 1, Faults = SearchFaults.None, Duration = TimeSpan.FromSeconds(8), SettleTime = default });
+
+    private static Application Start(Application application, int hosts)
+    {
+        for (var i = 0; i < hosts; i++) application.AddHost();
+        application.IsWriting = true;
+        return application;
+    }
+}

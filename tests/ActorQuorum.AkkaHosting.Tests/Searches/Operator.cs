@@ -1,0 +1,105 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>Compares an application's view with its actors, and uses the tools for its journal.</summary>
+internal sealed class Operator(SimulatedCluster cluster, Application application)
+{
+    /// <summary>A healthy view must equal the actors. Any other one needs a reason, and must be right after the decision.</summary>
+    public void Check(string? reason = null)
+    {
+        application.IsWriting = false;
+        cluster.RunFor(TimeSpan.FromSeconds(12));
+        var states = Application.Ids.ToDictionary(id => id, id => application.Hosts[0].Run(program => application.UseAsync(program, id)));
+        var reports = application.Hosts.ConvertAll(host => host.Run(program => Application.CheckAsync(program.Services, true)));
+        if (reports.Exists(report => report.Status == HealthStatus.Healthy))
+        {
+            foreach (var (id, state) in states) (application.View.Rows.GetValueOrDefault(id).State ?? "").ShouldBe(state, $"healthy: {id}");
+            reports.ShouldAllBe(report => report.Status == HealthStatus.Healthy);
+        }
+        else
+        {
+            var mayLose = application.MaxKeptBytes < 10_000 && reports[0].Description!.Contains("MaxKeptBytes");
+            if (!mayLose) reports[0].Description!.ShouldContain(reason ?? "no problem", customMessage: reports[0].Description);
+            Decide(states);
+            Check();
+        }
+
+        application.IsWriting = true;
+    }
+
+    /// <summary>Exports an id, edits its last event, erases the id, and imports it.</summary>
+    public void Repair(string id)
+    {
+        application.IsWriting = false;
+        cluster.RunFor(TimeSpan.FromSeconds(6));
+        application.Hosts[0].Run(program => application.UseAsync(program, id, "?"));
+        cluster.RunFor(TimeSpan.FromSeconds(3));
+        cluster.Run(async program =>
+        {
+            var journal = Open(program);
+            var items = await ListAsync(new JournalExport(journal.Router, journal).ReadIdAsync(id, default));
+            var bytes = items.OfType<ExportedEvent>().Last().Event.Payload.Bytes;
+            bytes[Array.LastIndexOf(bytes, (byte)'?')] = (byte)'!';
+            await new IdEraser(journal.Router, id).EraseAsync(waitsForFiles: false, default);
+            await new JournalImport(journal.Router, journal, () => items).RunAsync(default);
+        });
+    }
+
+    public void ExportWhileSaving() => application.Hosts[0].Run(async program =>
+    {
+        await application.UseAsync(program, Account.Meter, "a");
+        var saving = SaveAsync();
+        for (var journal = Open(program); !saving.IsCompleted;)
+        {
+            var items = await ListAsync(new JournalExport(journal.Router, journal).ReadAllAsync(default));
+            items.ShouldContain(item => item is ExportedSnapshot && item.PersistenceId == Account.Meter);
+        }
+
+        await saving;
+
+        async Task SaveAsync()
+        {
+            for (var i = 0; i < 30; i++)
+                await Task.WhenAll("bcde".Select(next => application.UseAsync(program, Account.Meter, $"{next}")));
+        }
+    });
+
+    private static async Task<List<ExportItem>> ListAsync(IAsyncEnumerable<ExportItem> export)
+    {
+        List<ExportItem> items = [];
+        await foreach (var item in export) items.Add(item);
+        return items;
+    }
+
+    private SlicedSnapshots Open(ProgramContext program)
+    {
+        var links = new ClusterLinks(new Dictionary<string, QuorumStore> { [JournalMap.FirstName] = program.Store }, _ => program.Store);
+        var router = new JournalRouter(links, new(application.Name));
+        return new(router, chunkBytes: 1024, _ => router);
+    }
+
+    /// <summary>Deleted events cannot be read again, so such a view is filled from the actors.</summary>
+    private void Decide(Dictionary<string, string> states) => cluster.Run(async program =>
+    {
+        var admin = new ProjectionAdmin(Open(program).Router);
+        await admin.StopAsync(Application.Projection, default);
+        while (await admin.ReadAsync(Application.Projection, default) is [{ IsIdle: false }])
+            await Task.Delay(TimeSpan.FromMilliseconds(200), program.Time);
+        await Task.Delay(TimeSpan.FromSeconds(1), program.Time);
+        application.View.Acknowledged.Clear();
+        application.View.Rows.Clear();
+        foreach (var (id, state) in states.Where(_ => application.Deletes)) application.View.Rows[id] = (state.Length, state);
+        var target = application.Deletes ? await admin.FindEndAsync(default) : JournalPosition.Start;
+        await admin.OrderAsync(Application.Projection, target, default);
+    });
+}
