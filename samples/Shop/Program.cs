@@ -11,7 +11,7 @@ using OpenTelemetry;
 var builder = WebApplication.CreateSlimBuilder(args);
 var leaveDelay = TimeSpan.FromSeconds(builder.Configuration.GetValue("Shop:LeaveSeconds", 2));
 builder.AddQuorumClient(builder.Configuration.GetConnectionString("quorum") ?? "127.0.0.1:2391,127.0.0.1:2392,127.0.0.1:2393");
-builder.AddQuorumConfiguration("settings/");
+builder.AddQuorumConfiguration("settings/", JsonSettings.AsSections);
 builder.Services.AddQuorumLocks();
 builder.Services.AddLeaderHostedService<Reports>();
 builder.Services.AddQuorumRegistration("shop", new() { LeaveDelay = leaveDelay }).AddQuorumDiscovery();

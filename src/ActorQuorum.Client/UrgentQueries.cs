@@ -1,11 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
-using ActorQuorum.Client.Streamed;
-using ActorQuorum.Client.Transport;
-using ActorQuorum.Client.Watches;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 using Grpc.Core;

@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 

@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using System.Text;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
-using Google.Protobuf;
 
 namespace ActorQuorum.Client.Transport;
 

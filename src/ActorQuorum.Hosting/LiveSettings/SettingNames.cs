@@ -86,7 +86,7 @@ internal sealed class SettingNames(JsonSettings json)
     }
 
     /// <summary>A document that has a name twice returns both its values and a problem.</summary>
-    private static List<(string Name, string? Value)>? TryExpand(string name, string text, ref int room, out string? problem)
+    private static List<Setting>? TryExpand(string name, string text, ref int room, out string? problem)
     {
         problem = NoDocument;
         if (text.AsSpan().TrimStart() is not (['{' or '[', ..] or ['/', '/' or '*', ..])) return null;
@@ -94,10 +94,11 @@ internal sealed class SettingNames(JsonSettings json)
         {
             using var document = JsonDocument.Parse(text, s_asInAppSettings);
             if (document.RootElement.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)) return null;
-            List<(string Name, string? Value)> values = [];
+            List<Setting> values = [];
             Expand(name, document.RootElement, values, ref room);
-            var names = values.DistinctBy(value => value.Name, StringComparer.OrdinalIgnoreCase).Count();
-            problem = room < 0 ? "the JSON documents have too many values" : names < values.Count ? "it has a name twice" : null;
+            var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+            var isAmbiguous = values.Exists(value => !names.Add(value.Name) && !value.IsSection);
+            problem = room < 0 ? "the JSON documents have too many values" : isAmbiguous ? "it has a name twice" : null;
             return room < 0 ? null : values;
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
@@ -106,17 +107,17 @@ internal sealed class SettingNames(JsonSettings json)
         }
     }
 
-    private static void Expand(string name, JsonElement element, List<(string Name, string? Value)> values, ref int room)
+    private static void Expand(string name, JsonElement element, List<Setting> values, ref int room)
     {
         room -= name.Length;
         if (room < 0) return;
         switch (element.ValueKind)
         {
             case JsonValueKind.Object when element.GetPropertyCount() == 0:
-                values.Add((name, null));
+                values.Add(new(name, null, IsSection: true));
                 break;
             case JsonValueKind.Array when element.GetArrayLength() == 0:
-                values.Add((name, ""));
+                values.Add(new(name, "", IsSection: true));
                 break;
             case JsonValueKind.Object:
                 foreach (var property in element.EnumerateObject())
@@ -129,10 +130,12 @@ internal sealed class SettingNames(JsonSettings json)
                         Expand(string.Create(CultureInfo.InvariantCulture, $"{name}:{index}"), item, values, ref room);
                 break;
             default:
-                values.Add((name, element.ValueKind == JsonValueKind.Null ? null : element.ToString()));
+                values.Add(new(name, element.ValueKind == JsonValueKind.Null ? null : element.ToString()));
                 break;
         }
     }
 
-    private sealed record Document(long CreatedAt, List<(string Name, string? Value)> Values);
+    private readonly record struct Setting(string Name, string? Value, bool IsSection = false);
+
+    private sealed record Document(long CreatedAt, List<Setting> Values);
 }

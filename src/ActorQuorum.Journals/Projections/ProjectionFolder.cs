@@ -1,11 +1,8 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
-using ActorQuorum.StateMachine.Appends.Slots;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Projections;
@@ -102,9 +99,13 @@ internal sealed class ProjectionFolder
         return TryCommitAsync(writes, stop);
     }
 
-    /// <summary>Whether the store has exactly this claim.</summary>
-    public bool Has(ProcessClaim claim, long lease) =>
-        GetEntries(ClaimPrefix + claim.Id).Any(entry => entry.Lease == lease && entry.Value == Encode(claim));
+    /// <summary>Whether the store has exactly this claim, and no process has come since.</summary>
+    public bool Has(ProcessClaim claim, long lease) => GetEntries(ClaimPrefix + claim.Id).Any(entry =>
+        entry.Lease == lease && entry.Value == Encode(claim) && Processes.TrueForAll(process => process.ModRevision < entry.ModRevision));
+
+    /// <summary>Whether all claims were written since a process has come. After an outage, a dead process still has its lease.</summary>
+    public bool IsConfirmedFor(string id) =>
+        GetEntries(ProcessPrefix + id).Any(own => GetEntries(ClaimPrefix).All(claim => claim.ModRevision > own.ModRevision));
 
     /// <summary>Returns false if this folder is outdated.</summary>
     public Task<bool> TryClaimAsync(ProcessClaim claim, long lease, CancellationToken stop) =>

@@ -1,6 +1,5 @@
 using System.Globalization;
 using ActorQuorum.Copies;
-using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
 
@@ -101,7 +100,7 @@ internal sealed class ProjectionProcess
         Status.OnRead(folder, clusters);
         var reports = (folder.Claims.FirstOrDefault()?.Id ?? _id) == _id;
         foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports, stop);
-        if (!Begun.IsCompleted) _ = BeginAsync();
+        if (!Begun.IsCompleted && folder.IsConfirmedFor(_id)) _ = BeginAsync();
 
         var wanted = Status.MayWork ? Deal(folder) : [];
         _crew.Keep(wanted);

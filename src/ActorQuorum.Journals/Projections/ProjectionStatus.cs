@@ -62,9 +62,10 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         _failure ?? Registrars.Select(registrar => registrar.Problem).FirstOrDefault(problem => problem is not null);
 
     /// <summary>Each round of a registrar follows a read of the folder, so its age covers both.</summary>
-    private ProjectionProblem? Unknown => _reading is null || Registrars.Any(registrar => registrar.Age > s_maxAge)
-        ? new("Its state is not known, because a cluster has not answered.")
-        : null;
+    private ProjectionProblem? Unknown =>
+        _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
+            ? new("Its state is not known, because a cluster or a process has not answered.")
+            : null;
 
     private ProjectionProblem? OfOthers =>
         _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other

@@ -1,9 +1,5 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
-using ActorQuorum.StateMachine.Appends.Slots;
 
 namespace ActorQuorum.Journals.Projections;
 

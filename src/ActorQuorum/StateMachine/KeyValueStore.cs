@@ -4,7 +4,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;

@@ -3,7 +3,6 @@ using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
 using Akka.Hosting;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -74,7 +73,7 @@ internal sealed class Application(SimulatedCluster cluster, string name)
         return await actor.Ask<string>(letters, timeout.Token);
     }
 
-    private void Register(IHostApplicationBuilder builder, int workers)
+    private void Register(HostApplicationBuilder builder, int workers)
     {
         builder.AddQuorumClient("quorum").AddQuorumConfiguration("settings/");
         builder.Services.AddOptions<Prices>().BindConfiguration("Prices").KeepLastValid();

@@ -89,7 +89,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
     }
 
     /// <summary>Deleted events cannot be read again, so such a view is filled from the actors.</summary>
-    private void Decide(Dictionary<string, string> states) => cluster.Run(async program =>
+    private void Decide(Dictionary<string, string> states) => application.Hosts[0].Run(async program =>
     {
         var admin = new ProjectionAdmin(Open(program).Router);
         await admin.StopAsync(Application.Projection, default);

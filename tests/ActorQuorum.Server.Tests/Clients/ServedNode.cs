@@ -41,6 +41,12 @@ internal sealed class ServedNode : IAsyncDisposable
 
     public async Task ServeAsync(LimitOptions? limits = null) => _server = await ServerRig.StartAsync(Node, Address, limits);
 
+    public async Task ServeAgainAsync(ServerOptions server)
+    {
+        await StopServingAsync();
+        _server = await ServerRig.StartAsync(Node, Address, server: server);
+    }
+
     public Task DrainAsync() => _server!.DrainAsync(CancellationToken.None);
 
     public async Task StopServingAsync()

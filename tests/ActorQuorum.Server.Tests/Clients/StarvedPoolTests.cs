@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using ActorQuorum.Client;
 using ActorQuorum.Configuration;
+using ActorQuorum.GenericHost;
 using ActorQuorum.Locks;
 using ActorQuorum.Node;
 using ActorQuorum.Stores;
@@ -17,16 +18,23 @@ public sealed class StarvedPoolTests
     [InlineData("renewed by a node")]
     [InlineData("renewed by a follower")]
     [InlineData("deposed")]
+    [InlineData("logged in again")]
+    [InlineData("key deleted")]
+    [InlineData("lease revoked")]
+    [InlineData("handed over")]
     public async Task A_lease_needs_no_thread_of_the_pool(string scenario)
     {
         await using var served = await ServedNode.StartAsync();
         await served.AddAliceAsync("own/");
+        if (scenario == "logged in again") await served.ServeAgainAsync(new() { TokenMaxAge = TimeSpan.FromSeconds(3) });
         string[] arguments =
             [typeof(Program).Assembly.Location, nameof(StarvedPoolTests), scenario, served.Connection + ";User=alice;Password=a"];
         using var child = Process.Start(new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true })!;
         try
         {
             (await child.StandardOutput.ReadLineAsync().InTime()).ShouldBe("starved");
+            if (scenario == "key deleted") await served.Store.DeleteAsync(StoreRange.StartingWith("own/lock"));
+            if (scenario == "lease revoked") await served.Node.Leases.RevokeAsync((await served.Node.Leases.ListAsync()).Single());
             (await child.StandardOutput.ReadLineAsync().InTime()).ShouldBe(scenario);
         }
         finally
@@ -39,8 +47,10 @@ public sealed class StarvedPoolTests
     {
         using var client = new QuorumClient(QuorumClientOptions.Parse(connection));
         client.Store.PutAsync("own/warm", "").GetAwaiter().GetResult();
-        if (scenario == "renewed") WaitForRenewal(client.Leases);
+        if (scenario is "renewed" or "logged in again") WaitForRenewal(client.Leases);
         else if (scenario == "lost") WaitForLoss(client);
+        else if (scenario is "key deleted" or "lease revoked") WaitForOperator(client);
+        else if (scenario == "handed over") WaitForHandOver();
         else if (scenario == "deposed") WaitForEndOfTerm();
         else if (scenario == "renewed by a follower") WaitForRenewal(StartFollowerAsync().GetAwaiter().GetResult().Leases);
         else WaitForRenewal(QuorumNode.StartLocalAsync().GetAwaiter().GetResult().Leases);
@@ -87,6 +97,25 @@ public sealed class StarvedPoolTests
         client.Dispose();
         Starve();
         signalled.Wait();
+    }
+
+    private static void WaitForOperator(QuorumClient client)
+    {
+        var locks = new QuorumLocks(client.Store, new() { TimeToLive = TimeSpan.FromHours(1), MaxStall = TimeSpan.FromHours(1) });
+        var held = locks.AcquireAsync("own/lock").GetAwaiter().GetResult();
+        Starve();
+        held.Lost.WaitHandle.WaitOne();
+    }
+
+    private static void WaitForHandOver()
+    {
+        var cluster = LocalCluster.StartAsync(3).GetAwaiter().GetResult();
+        foreach (IEmbeddedNode node in cluster.Nodes)
+            _ = node.WhileLeadingAsync((_, _) => Task.CompletedTask, TimeSpan.FromSeconds(2), default);
+        SpinWait.SpinUntil(() => cluster.Nodes.Any(node => node.IsLeader));
+        Starve();
+        var term = cluster.Nodes[0].Status.Term;
+        SpinWait.SpinUntil(() => cluster.Nodes[0].Status.Term > term);
     }
 
     private static void WaitForEndOfTerm()

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using ActorQuorum.AspNetCore.Discovery;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Server.Tests.Clients;
@@ -125,6 +126,32 @@ public sealed class DiscoveryTests
         await Should.ThrowAsync<HttpRequestException>(http.PostAsync(new Uri("http://shop/order"), null));
 
         orders.ShouldBe(1);
+    }
+
+    /// <summary>A listener whose queue is full drops all handshakes. The connections in its queue stay open, and get no answer.</summary>
+    [Theory]
+    [Trait("Length", "medium")]
+    [InlineData("GET")]
+    [InlineData("POST")]
+    public async Task A_request_passes_over_a_machine_that_is_gone(string method)
+    {
+        using var gone = new TcpListener(IPAddress.Loopback, 0);
+        using var queued = new TcpClient();
+        gone.Start(backlog: 0);
+        if (method == "POST") await queued.ConnectAsync((IPEndPoint)gone.LocalEndpoint);
+        var url = $"http://{gone.LocalEndpoint}";
+        if (!OperatingSystem.IsLinux()) gone.Stop();
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("services/shop/gone", url).InTime();
+        await using var app = await StartShopAsync(served.Connection, s_lasting);
+        var calls = 0;
+        app.Map("/count", () => ++calls);
+        await WaitForAsync(app, "http://shop", url, app.Urls.Single());
+        using var http = app.Get<IHttpClientFactory>().CreateClient();
+
+        for (var i = 0; i < 6; i++) (await http.SendAsync(new(new(method), "http://shop/count")).InTime()).EnsureSuccessStatusCode();
+
+        calls.ShouldBe(6);
     }
 
     [Fact]

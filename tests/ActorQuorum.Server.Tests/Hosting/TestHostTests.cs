@@ -19,6 +19,8 @@ public sealed class TestHostTests
     [InlineData("builder")]
     [InlineData("services")]
     [InlineData("node")]
+    [InlineData("without sources")]
+    [InlineData("section")]
     public async Task All_features_use_the_node_in_memory(string way)
     {
         using var configured = new TcpListener(IPAddress.Loopback, 0);
@@ -70,16 +72,42 @@ public sealed class TestHostTests
         $"{(await factory.Services.GetRequiredService<QuorumStore>().GetAsync("settings/Discount"))!.Value}".ShouldBe("5");
     }
 
+    [Theory]
+    [Trait("Length", "medium")]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Under_a_tool_the_program_never_goes_on_without_its_required_settings(bool hasOtherCluster)
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("settings/Discount", "5");
+        await using var root = new WebApplicationFactory<TestHostTests>();
+        var name = hasOtherCluster ? "ConnectionStrings:quorum" : "Unused";
+        var factory = root.WithWebHostBuilder(host => Configure(host, "impatient", "quorum")
+            .UseSetting("ConnectionStrings:quorum", $"{Loopback.FreeAddress()};RequestTimeout=1s")
+            .ConfigureAppConfiguration(sources => sources.AddInMemoryCollection([new(name, served.Connection)])));
+
+        if (hasOtherCluster) factory.Services.GetRequiredService<IConfiguration>()["Discount"].ShouldBe("5");
+        else Should.Throw<QuorumException>(() => factory.Services);
+    }
+
     internal static void RunService(string[] args)
     {
         var builder = WebApplication.CreateBuilder(args);
         builder.Logging.ClearProviders();
         var way = builder.Configuration["way"];
         var address = builder.Configuration["cluster"]!;
-        if (way == "builder") builder.AddQuorumClient(address);
+        if (way == "without sources") builder.Configuration.Sources.Clear();
+        if (way == "section")
+        {
+            builder.Configuration["Quorum"] = $"https://{address};AuthorityFile=only-in-production.crt";
+            builder.Services.AddQuorumClient(builder.Configuration.GetSection("Quorum"));
+        }
+
+        if (way is "builder" or "without sources" or "impatient") builder.AddQuorumClient(address);
         if (way == "services") builder.Services.AddQuorumClient(address);
         if (way == "node") builder.Services.AddActorQuorum(NodeOptions.Local() with { JoinAddresses = [address] }).AddActorQuorumServer();
-        builder.AddQuorumConfiguration("settings/", patience: Eventually.Deadline);
+        builder.AddQuorumConfiguration("settings/", patience: way == "impatient" ? default : Eventually.Deadline);
+        if (way == "impatient" && builder.Configuration["Discount"] is null) throw new InvalidDataException("a setting is missing");
         builder.Services.AddQuorumLocks().AddQuorumRegistration("shop").AddQuorumDiscovery();
         builder.Services.AddDataProtection().PersistKeysToQuorum();
         var app = builder.Build();

@@ -3,7 +3,6 @@ using ActorQuorum.Client.Transport;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Processes;
-using Google.Protobuf;
 using Grpc.Core;
 
 namespace ActorQuorum.TestKit.Cluster.Calls;

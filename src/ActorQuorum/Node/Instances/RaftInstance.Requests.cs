@@ -5,7 +5,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Node.Instances;

@@ -37,6 +37,12 @@ public sealed class JournalTests(OneNode one) : IClassFixture<OneNode>
             follow.Output.Split('\n').Length.ShouldBe(2);
         }
 
+        (await RunAsync($"journal projections sum --from {lines[1]["offset"]} -y -o simple")).ShouldStartWith("sum, all events, moving");
+        await RunAsync("journal projections sum --skip a:2 -y");
+        (await CliProcess.RunAsync($"journal projections sum --skip a:1 -y --endpoints {Address}".Split())).ExitCode.ShouldBe(1);
+        await RunAsync("journal projections sum --remove -y");
+        (await RunAsync("journal projections -o json")).ShouldBe("[]");
+
         foreach (var line in "user add root:r,user grant-role root root,user add u:p,role add r,user grant-role u r".Split(','))
             await RunAsync(line);
         await RunAsync("role grant-permission r read akka-persistence/actorquorum/ --prefix");

@@ -1,0 +1,219 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Exports;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Hosting;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>Single cases of a projection and its operator, in virtual time.</summary>
+public sealed class ProjectionControlTests
+{
+    private const string Name = "view";
+
+    private static readonly PersistenceKeys s_keys = new(PersistenceKeys.DefaultPrefix);
+
+    private readonly List<int> _batches = [];
+    private SimulatedCluster _cluster = null!;
+    private SimulatedProgram _host = null!;
+
+    [Fact]
+    public void A_large_batch_is_filled_and_is_split_if_its_writes_do_not_fit() => Run(() =>
+    {
+        Write([.. Enumerable.Range(0, 200).Select(i => Record($"id{i}", 1, count: 1))]);
+        Start(async batch => batch.Events.ToList().ForEach(found => batch.Transaction.Put(found.PersistenceId, "")), batchSize: 1000);
+
+        _batches.ShouldBe([200, 100, 100]);
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Fact]
+    public void A_key_that_each_event_reads_and_writes_counts_all_events() => Run(() =>
+    {
+        Write(Record("a", 1, count: 3));
+        Start(async batch =>
+        {
+            foreach (var found in batch.Events)
+                batch.Transaction.Delete("seen").Put("seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{found.SequenceNr}");
+        });
+
+        Read("seen").ShouldBe("123");
+    });
+
+    [Fact]
+    public void A_condition_that_stays_false_is_reported() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(async batch => batch.Transaction.WhenPresent("never"));
+
+        ShouldBe(HealthStatus.Degraded, "event 1 of 'a', at the offset .* stays false");
+    });
+
+    [Fact]
+    public void An_error_names_its_event_and_an_operator_skips_only_that() => Run(() =>
+    {
+        Write(Record("a", 1, count: 4));
+        Start(batch => batch.Events.Any(found => found.SequenceNr == 3) ? throw new IOException("no") : AppendAsync(batch));
+        var report = _cluster.Run(program => Admin(program).DescribeAsync(Name, default));
+        report.Clusters[0].Problem.ShouldContain("for event 3 of 'a'");
+        report.Next!.Value.Event.SequenceNr.ShouldBe(3);
+
+        Operate(admin => admin.SkipAsync(Name, "a", 3, default));
+
+        Read("seen").ShouldBe("124");
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void It_begins_at_an_offset_of_version_0_11_or_of_an_operator(bool isOld) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        var end = _cluster.Run(program => Admin(program).FindEndAsync(default));
+        if (isOld) _cluster.Run(program => program.Store.PutAsync("akka-projections/view/offsets/0000", $"0-1023:0:{end.Offsets[0]}"));
+        else Operate(admin => admin.OrderAsync(Name, end, default));
+        Write(Record("a", 2, count: 1));
+
+        Start(AppendAsync);
+
+        Read("seen").ShouldBe("2");
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Theory]
+    [InlineData("continue", "12")]
+    [InlineData("erase", null)]
+    [InlineData("remove", null)]
+    public void Deleted_events_are_kept_until_they_are_handled_erased_or_given_up(string step, string? seen) => Run(() =>
+    {
+        Start(AppendAsync);
+        Operate(admin => admin.StopAsync(Name, default));
+        Write(Record("a", 1, count: 2));
+        foreach (var to in new[] { 1, 2 }) _cluster.Run(program => new IdDeleter(Route(program), "a", null).DeleteAsync(to, null, default));
+        (Count('e'), Count('k')).ShouldBe((0, 1));
+
+        if (step == "erase") _cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
+        else Operate(admin => step == "remove" ? admin.RemoveAsync(Name, default) : admin.OrderAsync(Name, null, default));
+
+        (Count('k'), Read("seen")).ShouldBe((0, seen));
+        ShouldBe(step == "continue" ? HealthStatus.Healthy : HealthStatus.Unhealthy);
+    });
+
+    [Fact]
+    public void An_import_of_new_ids_does_not_stop_it() => Run(() =>
+    {
+        Start(AppendAsync);
+        ExportItem[] file = [new ExportedEvent(new(0, "a", new(1, 1, "w", "", [], new(4, "", [1]))))];
+
+        _cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+
+        Read("seen").ShouldBe("1");
+    });
+
+    [Fact]
+    public void Another_query_under_the_same_name_waits_for_a_decision() => Run(() =>
+    {
+        Start(AppendAsync);
+        _cluster.Stop(_host);
+        Start(AppendAsync, tag: "red");
+        ShouldBe(HealthStatus.Unhealthy, "made from all events, but this program reads the tag 'red'");
+
+        Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Fact]
+    public void A_rebuild_that_makes_progress_is_only_degraded() => Run(() =>
+    {
+        Write(Record("a", 1, count: 30, ticks: 1));
+        Start(batch => Task.Delay(TimeSpan.FromSeconds(1), batch.Services.GetRequiredService<TimeProvider>()), batchSize: 1);
+
+        ShouldBe(HealthStatus.Degraded, "catching up");
+    });
+
+    [Fact]
+    public void On_a_cluster_of_version_0_11_it_works_and_says_what_is_missing() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+
+        Read("seen").ShouldBe("1");
+        ShouldBe(HealthStatus.Degraded, "not registered.*version 0.12");
+    }, level: FeatureLevel.Projections - 1);
+
+    private static async Task AppendAsync(ProjectionBatch batch) => batch.Transaction.Put(
+        "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");
+
+    private static RecordWrite Record(string id, int first, int count, long ticks = long.MaxValue)
+    {
+        const int Bytes = 4;
+        var write = new RecordWrite(id, first - 1, default);
+        write.Add([.. Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, "w", "", [], new(Bytes, "", [1])))], 0);
+        return write;
+    }
+
+    private static JournalRouter Route(ProgramContext program) =>
+        new(new(new Dictionary<string, QuorumStore> { ["first"] = program.Store }, _ => program.Store), s_keys);
+
+    private static ProjectionAdmin Admin(ProgramContext program) => new(Route(program));
+
+    private void Run(Action test, int level = FeatureLevel.Current) => SimulatedCluster.Replay(
+        seed: 1, seed => new(CommandSet.Current with { SupportedLevel = level }, nodes: 1, seed), cluster =>
+        {
+            _cluster = cluster;
+            cluster.RunUntilConverged();
+            test();
+        });
+
+    private void Start(Func<ProjectionBatch, Task> handle, int batchSize = 32, string? tag = null)
+    {
+        _host = _cluster.StartHost($"host{tag}", builder => builder.Services.AddHealthChecks().Services.AddAkka("a", (akka, own) => akka
+            .WithQuorum(own.GetRequiredService<QuorumStore>())
+            .WithQuorumPersistence()
+            .WithQuorumProjection(Name, tag is null ? ProjectionQuery.AllEvents : ProjectionQuery.ByTag(tag), CountAsync, options =>
+            {
+                options.BatchSize = batchSize;
+                options.MaxBackoff = TimeSpan.FromSeconds(1);
+            })));
+        _cluster.RunFor(TimeSpan.FromSeconds(8));
+
+        Task CountAsync(ProjectionBatch batch)
+        {
+            _batches.Add(batch.Events.Count);
+            return handle(batch);
+        }
+    }
+
+    private void Operate(Func<ProjectionAdmin, Task> command)
+    {
+        _cluster.Run(program => command(Admin(program)));
+        _cluster.RunFor(TimeSpan.FromSeconds(6));
+    }
+
+    private void Write(params RecordWrite[] records) =>
+        _cluster.Run(program => Task.WhenAll(records.Select(new SlicedWriter(Route(program)).WriteAsync)));
+
+    private string? Read(string key) => _cluster.Run(program => program.Store.GetAsync(key))?.Value.ToString();
+
+    private long Count(char letter) =>
+        _cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith(s_keys.Key(letter).Memory))).Count;
+
+    private void ShouldBe(HealthStatus status, string pattern = "")
+    {
+        var report = _host.Run(program => Application.CheckAsync(program.Services, isProjection: true));
+        report.Status.ShouldBe(status, report.Description);
+        report.Description!.ShouldMatch(pattern);
+    }
+}

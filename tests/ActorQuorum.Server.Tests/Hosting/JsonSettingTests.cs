@@ -1,0 +1,103 @@
+using System.Text;
+using ActorQuorum.LiveSettings;
+using ActorQuorum.Server.Tests.Clients;
+using ActorQuorum.Stores;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace ActorQuorum.Server.Tests.Hosting;
+
+public sealed class JsonSettingTests
+{
+    private static readonly string[] s_gaps = ["", "", " ", "\r\n\t", "// a \"note\" {\n", "/* [ */"];
+    private static readonly string[] s_names = ["a", "A", "b", "c d", "a:b", "", "0", "ü/x", "\\u00fc"];
+    private static readonly string[] s_scalars = ["1", "-1.50e3", "true", "false", "null", "\"\"", "\"a\\n\\u00fc\"", "\"{}\""];
+    private static readonly Encoding[] s_encodings = [new UTF8Encoding(false), Encoding.UTF8, Encoding.Unicode, Encoding.BigEndianUnicode];
+
+    [Fact]
+    public void A_random_document_reads_as_in_appsettings_or_is_refused_by_both()
+    {
+        for (var seed = 0; seed < 3000; seed++)
+        {
+            var random = new Random(seed);
+            var text = Draw(random, depth: 0);
+            if (seed % 3 == 0) text = text.Remove(random.Next(text.Length), 1);
+            var encoding = s_encodings[random.Next(s_encodings.Length)];
+            var names = new SettingNames(JsonSettings.AsSections);
+            Read(names, "{\"old\": 1}");
+
+            var settings = Read(names, (byte[])[.. encoding.Preamble, .. encoding.GetBytes(text)]);
+
+            var expected = ReadAsFile(text);
+            names.HasRefusedDocument.ShouldBe(expected is null, text);
+            settings.ShouldBe(expected ?? ReadAsFile("{\"old\": 1}")!, ignoreOrder: true, text);
+        }
+    }
+
+    [Theory]
+    [InlineData("\"Discount\": 20}", true)]
+    [InlineData("// sale\n{\n  \"Discount\": 20", true)]
+    [InlineData("'{\"Discount\": 20}'", true)]
+    [InlineData("\"{\\\"Discount\\\": 20}\"", true)]
+    [InlineData("{Discount:20}", true)]
+    [InlineData("{'Discount': 20}", true)]
+    [InlineData("[1, 2", true)]
+    [InlineData("[::1]:80", false)]
+    [InlineData("{Timestamp:HH:mm} [{Level}] {Message:lj}", false)]
+    [InlineData("[{Level:u3}] \"{Message}\"", false)]
+    [InlineData("{0:N2}", false)]
+    [InlineData("//server/share", false)]
+    public void A_new_replica_tells_a_broken_document_from_a_text(string text, bool isBroken)
+    {
+        var names = new SettingNames(JsonSettings.AsSections);
+
+        Read(names, text).ShouldBe([new("s", text)]);
+        names.HasRefusedDocument.ShouldBe(isBroken);
+    }
+
+    [Theory]
+    [InlineData("")]
+    [InlineData("Left = 7")]
+    public async Task Kept_options_do_not_begin_with_their_defaults_if_their_key_is_no_document(string text)
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("settings/Pair", text);
+
+        var starting = Replica.StartAsync(served.Connection, builder => builder.AddQuorumConfiguration("settings/")
+            .Services.AddOptions<SettingsTests.Pair>().BindConfiguration("Pair").KeepLastValid());
+
+        (await Should.ThrowAsync<InvalidOperationException>(starting)).Message.ShouldContain("'settings/Pair' is not a JSON object");
+    }
+
+    private static List<KeyValuePair<string, string?>> Read(SettingNames names, Bytes value) =>
+        [.. names.Read([new StoreEntry("s", value, 1, 1, 1)], prefixBytes: 0, new HashSet<string>())];
+
+    private static List<KeyValuePair<string, string?>>? ReadAsFile(string text)
+    {
+        try
+        {
+            var file = new FileSettings();
+            file.Load(new MemoryStream(Encoding.UTF8.GetBytes($"{{\"s\": {text}\n}}")));
+            return file.Values is [{ Key: "s", Value.Length: > 0 }] ? null : file.Values;
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
+
+    private static string Draw(Random random, int depth)
+    {
+        var kind = depth > 3 ? 2 : random.Next(depth == 0 ? 2 : 5);
+        if (kind > 1) return Any(s_scalars);
+        var items = Enumerable.Range(0, random.Next(4)).Select(_ => (kind == 0 ? $"\"{Any(s_names)}\":" : "") + Draw(random, depth + 1));
+        var body = string.Join($",{Any(s_gaps)}", items) + Any(["", "", "", ","]);
+        return Any(s_gaps) + (kind == 0 ? $"{{{body}}}" : $"[{body}]") + Any(s_gaps);
+
+        string Any(string[] choices) => choices[random.Next(choices.Length)];
+    }
+
+    private sealed class FileSettings() : Microsoft.Extensions.Configuration.Json.JsonConfigurationProvider(new())
+    {
+        public List<KeyValuePair<string, string?>> Values => [.. Data];
+    }
+}
