@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
+using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Voting;
 
@@ -30,7 +31,7 @@ internal static class FaultNames
     /// <exception cref="CommandFailedException">There is no fault with this name.</exception>
     public static (ImmutableArray<FaultKind> Faults, Predicate<ulong> ChangesMembers, Predicate<ulong> Upgrades) Parse(string text)
     {
-        if (text == "all") return (Nemesis.All, seed => seed % 2 == 0, seed => seed % 3 == 0);
+        if (text == "all") return (Nemesis.All, seed => FullWorkload.For(seed).Changes, seed => FullWorkload.For(seed).Upgrades);
         if (text == "none") return ([], _ => false, _ => false);
         var names = text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var (changesMembers, upgrades) = (names.Contains(Members), names.Contains(Upgrades));

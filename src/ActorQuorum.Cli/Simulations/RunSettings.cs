@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using ActorQuorum.Proofs;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
 
@@ -15,26 +16,13 @@ internal sealed record RunSettings(int Nodes, TimeSpan Duration, string Faults)
 
     public static RunSettings Default { get; } = new(5, TimeSpan.FromSeconds(30), "all");
 
-    public SimulationOptions CreateOptions(ulong seed) => new()
+    public SimulationOptions CreateOptions(ulong seed) => FullWorkload.For(seed) with
     {
-        Seed = seed,
         Nodes = Nodes,
         Duration = Duration,
         Faults = _faults.Allowed,
         Changes = _faults.ChangesMembers(seed),
         Upgrades = _faults.Upgrades(seed),
-        Compacts = true,
-        CompactsItself = true,
-        Snapshots = true,
-        Leases = true,
-        ChoosesPriorities = true,
-        IdempotencyKeys = true,
-        Bursts = true,
-        SlowReaders = true,
-        LargeSnapshots = seed % 5 == 0,
-        SilentCuts = true,
-        Journal = seed % 7 < 3,
-        Processors = seed % 11 < 5,
     };
 
     public string GetReplayCommand(ulong seed) =>

@@ -1,3 +1,4 @@
+using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Searches;
 
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
@@ -5,15 +6,17 @@ namespace ActorQuorum.AkkaHosting.Tests.Searches;
 /// <summary>Real hosts run under faults and operators. One rule holds everywhere: what reports Healthy equals the truth.</summary>
 public sealed class HostSearchTests
 {
-    private static readonly SearchOptions s_options = new()
+    internal static SearchOptions Options { get; } = new()
     {
         Seeds = 8, Duration = TimeSpan.FromSeconds(15), Tolerates = error => error.GetBaseException() is IOException,
     };
 
-    /// <summary>Each seed has the next episode in turn, and one that it draws.</summary>
     [Fact]
     [Trait("Length", "long")]
-    public void Whatever_is_healthy_equals_the_truth() => FaultSearch.Run((cluster, faults) =>
+    public void Whatever_is_healthy_equals_the_truth() => FaultSearch.Run(RunSeed, Options);
+
+    /// <summary>Each seed has the next episode in turn, and one that it draws.</summary>
+    internal static void RunSeed(SimulatedCluster cluster, SeededFaults faults)
     {
         var random = cluster.Random;
         var shop = Start(new(cluster, "shop") { Deletes = random.Next(2) == 0, MaxKeptBytes = random.Next(4) == 0 ? 1500 : 1 << 20 }, 2);
@@ -31,7 +34,7 @@ public sealed class HostSearchTests
         all[random.Next(all.Length)]();
         (turn < all.Length ? all[turn] : episodes.Restore)();
         if (billing is not null) new Operator(cluster, billing).Check(turn < all.Length ? null : "restore");
-    }, s_options);
+    }
 
     [Theory]
     [Trait("Length", "medium")]
@@ -64,7 +67,7 @@ public sealed class HostSearchTests
             _ => episodes.LoseDatabase,
         };
         episode();
-    }, s_options with { Seeds = 1, Faults = SearchFaults.None, Duration = TimeSpan.FromSeconds(8), SettleTime = default });
+    }, Options with { Seeds = 1, Faults = SearchFaults.None, Duration = TimeSpan.FromSeconds(8), SettleTime = default });
 
     private static Application Start(Application application, int hosts)
     {

@@ -12,6 +12,7 @@ namespace ActorQuorum.Core.Tests.Properties;
 public sealed class ScheduleTests
 {
     [Theory]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     [InlineData(3, 80, 1800)]
     [InlineData(5, 40, 2500)]
@@ -19,6 +20,7 @@ public sealed class ScheduleTests
         Check(() => CoreCluster.Of(members), schedules, length, minElections: schedules);
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(3, 30, 1500)]
     [InlineData(5, 20, 2000)]
     public void A_new_cluster_keeps_all_guarantees(int members, int schedules, int length) =>
@@ -29,6 +31,7 @@ public sealed class ScheduleTests
     /// replicated without an entry from the leader's own term.
     /// </summary>
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void A_cluster_that_starts_as_in_figure_8_keeps_all_guarantees() =>
         Check(
@@ -39,6 +42,7 @@ public sealed class ScheduleTests
 
     /// <summary>Members are added and removed, disks are lost, logs are compacted, and slow members get snapshots.</summary>
     [Theory]
+    [Trait("Kind", "search")]
     [Trait("Row", "CO-3")]
     [InlineData(0, 16)]
     [InlineData(3, 16)]

@@ -47,6 +47,14 @@ internal sealed class ProjectCompiler
     public string Read(string path) =>
         _trees.GetValueOrDefault(path).ShouldNotBeNull($"{path} does not exist: update the path in the edit").ToString();
 
+    /// <summary>Whether a file has no errors after a change.</summary>
+    public bool Accepts(string path, string text)
+    {
+        var tree = CSharpSyntaxTree.ParseText(text, ParseOptions, path);
+        var diagnostics = _baseline.ReplaceSyntaxTree(_trees[path], tree).GetSemanticModel(tree).GetDiagnostics();
+        return diagnostics.All(diagnostic => diagnostic.Severity != DiagnosticSeverity.Error);
+    }
+
     public (string Name, byte[] Bytes) Compile(IEnumerable<(string Path, string Text)> changedFiles)
     {
         var compilation = _baseline;

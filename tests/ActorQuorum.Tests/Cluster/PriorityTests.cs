@@ -201,6 +201,7 @@ public sealed class PriorityTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(4)]

@@ -14,6 +14,7 @@ namespace ActorQuorum.Tests.Durability;
 public sealed class CrashPropertyTests
 {
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void Recovery_returns_a_prefix_that_includes_all_flushed_records()
     {

@@ -10,6 +10,7 @@ public sealed class InterruptedTrimTests
     private const int SegmentBytes = 600;
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(true, false)]
     [InlineData(false, true)]
     [InlineData(true, true)]
@@ -37,6 +38,7 @@ public sealed class InterruptedTrimTests
 
     /// <summary>The sizes move the end of the second segment across all records, so one ends directly after the truncation.</summary>
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(true)]
     [InlineData(false)]
     public void The_log_recovers_when_all_entries_after_a_snapshot_were_replaced(bool isSnapshotInFirstSegment)

@@ -13,6 +13,7 @@ public sealed class IndexModelTests
     private readonly List<(string Key, long Revision, bool IsLive)> _changes = [];
 
     [Theory]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     [InlineData(false, 0)]
     [InlineData(true, 0)]

@@ -51,6 +51,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     [Trait("Length", "long")]
     public void A_missing_file_is_replaced_without_a_snapshot(int seed)
@@ -69,6 +70,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     [Trait("Length", "long")]
     public void Several_damaged_places_of_one_member_are_repaired_without_a_snapshot(int seed)
@@ -84,6 +86,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     [Trait("Length", "long")]
     public void Members_that_are_all_damaged_at_different_places_repair_each_other(int seed)
@@ -120,6 +123,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     [Trait("Length", "long")]
     public void Damage_under_a_removal_does_not_bring_its_keys_back(int seed)
@@ -137,6 +141,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     [Trait("Length", "long")]
     public void Damage_in_an_unfinished_merge_is_repaired(int seed)
@@ -159,6 +164,7 @@ public sealed class IndexRepairTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     [Trait("Length", "long")]
     public void Writes_a_compaction_and_a_crash_during_a_repair_do_no_harm(int seed)

@@ -14,6 +14,7 @@ namespace ActorQuorum.Tests.IndexFiles;
 public sealed class IndexSalvageTests
 {
     [Theory]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     [InlineData(1)]
     [InlineData(2)]

@@ -47,6 +47,7 @@ public sealed class LeaseScanTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(1, 90)]
     [InlineData(2, 50)]
     [InlineData(3, 10)]

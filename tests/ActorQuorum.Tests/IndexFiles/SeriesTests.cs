@@ -23,6 +23,7 @@ public sealed class SeriesTests
     private long Next => _index.History.Revision + 1;
 
     [Fact]
+    [Trait("Kind", "search")]
     public void A_root_keeps_its_keys_however_late_it_is_first_read()
     {
         var random = new Random(5);

@@ -108,6 +108,7 @@ public sealed class CompactionTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     public void Equal_stores_can_delete_old_versions_at_different_times()
     {
         var script = Gen.ArrayOf(TxnScripts.Txn, 60);

@@ -15,6 +15,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void Later_changes_do_not_affect_a_frozen_root()
     {
@@ -183,6 +184,7 @@ public sealed class KeyIndexTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void A_tree_that_grows_and_shrinks_repeatedly_finds_every_key()
     {

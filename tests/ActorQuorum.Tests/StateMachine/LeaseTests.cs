@@ -153,6 +153,7 @@ public sealed class LeaseTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "medium")]
     public void A_lease_has_exactly_the_keys_that_reference_it() =>
         Prop.ForAll(

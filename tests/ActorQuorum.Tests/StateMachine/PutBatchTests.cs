@@ -17,6 +17,7 @@ public sealed class PutBatchTests
     public static TheoryData<int> Seeds => [.. Enumerable.Range(1, 12)];
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     public void Each_put_has_the_result_and_the_effect_that_it_has_alone(int seed)
     {
@@ -49,6 +50,7 @@ public sealed class PutBatchTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
     public void A_batch_over_index_files_reads_first_and_then_changes_all_keys(int seed)
     {

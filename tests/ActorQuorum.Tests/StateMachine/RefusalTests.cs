@@ -89,6 +89,7 @@ public sealed class RefusalTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     public void Random_bytes_never_cause_an_exception()
     {
         var bytes = Gen.ArrayOf(Gen.Choose(0, 255).Select(value => (byte)value));
@@ -101,6 +102,7 @@ public sealed class RefusalTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "medium")]
     public void The_store_accepts_the_same_messages_as_the_generated_parser()
     {

@@ -5,6 +5,7 @@ namespace ActorQuorum.Tests.StateMachine;
 public sealed class RevisionSortTests
 {
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(0, 1, 2)]
     [InlineData(50, 7, 8)]
     [InlineData(5000, 65_000, 66_000)]

@@ -20,6 +20,7 @@ public sealed class StateSnapshotTests
         (1, LeaseTests.AnyCommand));
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void A_restored_store_equals_the_original_and_later_commands_keep_them_equal()
     {
@@ -170,6 +171,7 @@ public sealed class StateSnapshotTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     public void Damaged_data_throws_only_SnapshotDamagedException()
     {
         var whole = StateStream.Of(CreateStore(300)).Bytes;

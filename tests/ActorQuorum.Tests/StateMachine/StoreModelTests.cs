@@ -39,6 +39,7 @@ public sealed class StoreModelTests
         from revision in Ranges.Revision select (IMessage)new CompactionRequest { Revision = revision };
 
     [Fact]
+    [Trait("Kind", "search")]
     public void The_store_gives_the_same_answers_as_the_model()
     {
         var script = Gen.ArrayOf(

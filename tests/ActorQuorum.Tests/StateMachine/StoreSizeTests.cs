@@ -18,6 +18,7 @@ public sealed class StoreSizeTests
     private const int ValueBytes = 1000;
 
     [Fact]
+    [Trait("Kind", "search")]
     public void The_size_is_exact_after_any_changes_and_compactions()
     {
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 60).ToArbitrary(), Gen.Choose(1, 30).ToArbitrary(), (txns, behind) =>

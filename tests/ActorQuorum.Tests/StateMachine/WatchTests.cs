@@ -21,6 +21,7 @@ public sealed class WatchTests
     public WatchTests() => _store.Watches.Run = _scheduled.Enqueue;
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void Every_change_is_read_once_and_in_order()
     {

@@ -83,6 +83,7 @@ public sealed class DiskStoreModelTests
         (1, Gen.Constant(new Step("install", pair => pair.Install()))));
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(0, 0)]
     [InlineData(4000, 0)]
     [InlineData(4000, 64)]

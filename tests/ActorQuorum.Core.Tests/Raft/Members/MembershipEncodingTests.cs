@@ -92,6 +92,7 @@ public sealed class MembershipEncodingTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     public void Decoding_corrupted_bytes_never_throws()
     {
         var random = new SplitMix64(11);

@@ -7,6 +7,7 @@ namespace ActorQuorum.Core.Tests.Raft.Replication;
 public sealed class LogSizeTests
 {
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -10,6 +10,7 @@ public sealed class KeyRightsTests
     private static readonly byte[] s_last = [255, 255, 255, 255, 255];
 
     [Fact]
+    [Trait("Kind", "search")]
     public void An_interval_is_included_if_all_its_keys_are()
     {
         var interval = from key in Keys.Few from end in Keys.RangeEnd select new KeyInterval(key, end);
@@ -18,6 +19,7 @@ public sealed class KeyRightsTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     public void A_set_of_keys_is_included_if_each_key_is()
     {
         var interval = from key in Keys.Few from end in Keys.RangeEnd select new KeyInterval(key, end);

@@ -11,6 +11,7 @@ public sealed class ProcessorModelTests
     private const int Commands = 400;
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -13,6 +13,7 @@ namespace ActorQuorum.Tests.StateMachine.Transactions;
 public sealed class TxnModelTests
 {
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void Transactions_give_the_same_answers_and_errors_as_in_the_model()
     {
@@ -46,6 +47,7 @@ public sealed class TxnModelTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     public void A_transaction_whose_answer_is_too_large_changes_nothing()
     {
         var rolledBack = 0;
@@ -81,6 +83,7 @@ public sealed class TxnModelTests
     }
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "medium")]
     public void The_store_accepts_the_same_transactions_as_the_generated_parser()
     {

@@ -1,0 +1,90 @@
+using System.Text.RegularExpressions;
+using ActorQuorum.Mutants.Tests.Compilation;
+using Microsoft.CodeAnalysis;
+using Microsoft.CodeAnalysis.CSharp;
+using Microsoft.CodeAnalysis.CSharp.Syntax;
+
+namespace ActorQuorum.Searches;
+
+/// <summary>A mechanical change of the guarded code. All changes of a draw are in one build, behind switches.</summary>
+/// <param name="Node">An expression, or a statement.</param>
+/// <param name="Effect">The name of the switch's method.</param>
+internal sealed record Change(SyntaxNode Node, string Effect)
+{
+    /// <summary>
+    /// The name of an array in the <see cref="AppContext"/>. Its first item selects a change. The item with a change's number is set
+    /// whenever that change would make a difference.
+    /// </summary>
+    public const string Switches = "switches";
+
+    private const string SwitchClass = $$"""
+
+        file static class Switch
+        {
+            private static readonly int[] s_all = (int[])System.AppContext.GetData("{{Switches}}")!;
+
+            public static bool Skipped(int number) => (s_all[number] = number) == s_all[0];
+            public static bool Flipped(int number, bool value) => value ^ Skipped(number);
+            public static bool True(int number, bool value) => value || Skipped(number);
+            public static bool False(int number, bool value) => value && !Skipped(number);
+        }
+        """;
+
+    private string Path => Node.SyntaxTree.FilePath;
+
+    private ProjectCompiler Compiler => ProjectCompiler.ForProject(string.Join('/', Path.Split('/').Take(2)));
+
+    /// <summary>Each possible change has the same chance. One that does not compile, or overlaps another, is passed over.</summary>
+    public static List<Change> Draw(int seed, int count)
+    {
+        Change[] all =
+        [
+            .. GuardedCode.Files.Keys.SelectMany(path => GuardedCode.Parse(path).DescendantNodes(node => !GuardedCode.IsCheck(node)))
+                .SelectMany(Find),
+        ];
+        new Random(seed).Shuffle(all);
+        List<Change> drawn = [];
+        foreach (var change in all.TakeWhile(_ => drawn.Count < count))
+        {
+            var overlaps = drawn.Exists(other => other.Path == change.Path && other.Node.Span.OverlapsWith(change.Node.Span));
+            if (!overlaps && change.Compiler.Accepts(change.Path, Apply([(0, change)]))) drawn.Add(change);
+        }
+
+        Console.WriteLine($"drawn from {all.Length} possible changes");
+        return drawn;
+    }
+
+    /// <summary>The changes get the numbers from 1.</summary>
+    public static IEnumerable<(string Name, byte[] Bytes)> Compile(List<Change> changes) => changes.Index()
+        .GroupBy(change => change.Item.Compiler)
+        .Select(project => project.Key.Compile(project.GroupBy(change => change.Item.Path).Select(file => (file.Key, Apply([.. file])))));
+
+    public override string ToString() =>
+        $"{Path}:{Node.GetLocation().GetLineSpan().StartLinePosition.Line + 1}: {Effect}: {Regex.Replace($"{Node}", @"\s+", " ")}";
+
+    private static string Apply(List<(int Index, Change Item)> changes)
+    {
+        var text = changes[0].Item.Node.SyntaxTree.ToString();
+        foreach (var (index, (node, effect)) in changes.OrderByDescending(change => change.Item.Node.SpanStart))
+        {
+            var switched = node is StatementSyntax
+                ? $"{{ if (!Switch.{effect}({index + 1})) {node} }}"
+                : $"Switch.{effect}({index + 1}, {node})";
+            text = text[..node.SpanStart] + switched + text[node.Span.End..];
+        }
+
+        return text + SwitchClass;
+    }
+
+    private static IEnumerable<Change> Find(SyntaxNode node)
+    {
+        if (node is BinaryExpressionSyntax { OperatorToken.Text: "<" or "<=" or ">" or ">=" or "==" or "!=" })
+            yield return new(node, "Flipped");
+        if (node.Parent is BinaryExpressionSyntax { OperatorToken.Text: "&&" or "||" } whole && node.RawKind != whole.RawKind)
+            yield return new(node, whole.IsKind(SyntaxKind.LogicalAndExpression) ? "True" : "False");
+        if (node.Parent is IfStatementSyntax test && test.Condition == node) yield return new(node, "False");
+        if (node is ExpressionStatementSyntax { Expression: InvocationExpressionSyntax or AwaitExpressionSyntax } call
+            && !GuardedCode.IsCheck(call.Expression))
+            yield return new(node, "Skipped");
+    }
+}

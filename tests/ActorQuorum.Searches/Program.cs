@@ -1,0 +1,44 @@
+using System.Globalization;
+using ActorQuorum.Searches;
+
+const int Changes = 60;
+
+// New seeds of every kind take about an eighth of the standard set's time.
+const int StandardSeedsPerNew = 8;
+
+var hasPassed = args switch
+{
+    ["reach"] => Reach.Measure(),
+    ["reach", var path] => Reach.Report(path),
+    ["changes", var seed, var seconds] => await new ChangeTrial((int)Parse(seed), Changes, TimeSpan.FromSeconds(Parse(seconds))).RunAsync(),
+    ["serve"] => SearchProcess.Serve(),
+    ["new", var first] =>
+        Run(Search.Runs.SelectMany(runs => Search.ForSeeds(runs.Kind, Parse(first), 1 + (runs.Seeds / StandardSeedsPerNew)))),
+    [var kind, var first, .. { Length: <= 1 } count] when Search.Runs.Any(runs => runs.Kind == kind) =>
+        Run(Search.ForSeeds(kind, Parse(first), (int)Parse(count.FirstOrDefault("1")))),
+    _ => Explain(),
+};
+return hasPassed ? 0 : 1;
+
+static ulong Parse(string text) => ulong.Parse(text, CultureInfo.InvariantCulture);
+
+static bool Run(IEnumerable<Search> searches)
+{
+    List<Search> all = [.. searches];
+    var failures = Search.RunAll(all, Console.WriteLine);
+    failures.ForEach(Console.WriteLine);
+    if (failures.Count > 0) Console.WriteLine("to replay one: dotnet run --project tests/ActorQuorum.Searches -- KIND SEED");
+    Console.WriteLine($"{failures.Count} of {all.Count} seeds violate a guarantee");
+    return failures.Count == 0;
+}
+
+static bool Explain()
+{
+    Console.Error.WriteLine($"""
+        KIND SEED [COUNT]     runs seeds of one kind: {string.Join(", ", Search.Runs.Select(runs => runs.Kind))}
+        new SEED              runs a few seeds of every kind
+        reach [FILE]          measures the branches that the standard searches run, or reads them from coverlet's file
+        changes SEED SECONDS  draws {Changes} changes of the code, and searches for each one for at most this time
+        """);
+    return false;
+}

@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text.Json.Nodes;
+using ActorQuorum.Mutants.Tests.Compilation;
+
+namespace ActorQuorum.Searches;
+
+/// <summary>Runs the standard searches under coverlet, and compares the branches that they have run with <c>reach.txt</c>.</summary>
+internal static class Reach
+{
+    private const string Settings = "DataCollectionRunSettings.DataCollectors.DataCollector.Configuration";
+
+    private static readonly string s_folder = Path.Combine(SourceTree.Root, "artifacts", "reach");
+
+    public static bool Measure()
+    {
+        // The tool rewrites the assemblies, so it gets a copy.
+        var program = ProgramCopy.Create(s_folder);
+        var assemblies = GuardedCode.Files.Keys.Select(path => $"[{path.Split('/')[1]}]*").Distinct();
+        using var run = Process.Start("dotnet",
+        [
+            "test", program, "--collect", "XPlat Code Coverage", "--results-directory", s_folder, "--test-adapter-path", FindCoverlet(),
+            "--logger", "console;verbosity=detailed", "--",
+            $"{Settings}.Format=json", $"{Settings}.SingleHit=true", $"{Settings}.Include={string.Join(',', assemblies)}",
+        ]);
+        run.WaitForExit();
+        return Report(Directory.GetFiles(s_folder, "coverage.json", SearchOption.AllDirectories).Single()) && run.ExitCode == 0;
+    }
+
+    public static bool Report(string path)
+    {
+        var branches = Read(path).ToList();
+        var floors = File.ReadLines(Path.Combine(SourceTree.Root, "tests", "ActorQuorum.Searches", "reach.txt"))
+            .Where(line => line is not ['#', ..]).Select(line => line.Split(' '))
+            .ToDictionary(line => line[0], line => double.Parse(line[1], CultureInfo.InvariantCulture));
+        var isKept = true;
+        foreach (var (area, floor) in floors)
+        {
+            var own = branches.FindAll(branch => area == "all" || GuardedCode.Files[branch.Path] == area);
+            var percent = 100.0 * own.Count(branch => branch.HasRun) / own.Count;
+            isKept &= percent >= floor;
+            Console.WriteLine($"{area}: {percent:0.0} % of {own.Count} branches{(percent >= floor ? "" : $", which is below {floor}")}");
+        }
+
+        var list = Path.Combine(Directory.CreateDirectory(s_folder).FullName, "unreached.txt");
+        var lines = branches.Where(branch => !branch.HasRun).OrderBy(branch => (branch.Path, branch.Line)).CountBy(branch => branch);
+        File.WriteAllLines(list, lines.Select(line => $"{line.Key.Path}:{line.Key.Line}: {line.Value} x {line.Key.Text}"));
+        Console.WriteLine($"The other branches are in {list}.");
+        return isKept;
+    }
+
+    private static string FindCoverlet() => (string)AppContext.GetData("Coverlet")!;
+
+    private static IEnumerable<Branch> Read(string path)
+    {
+        foreach (var (file, types) in JsonNode.Parse(File.ReadAllText(path))!.AsObject().SelectMany(module => module.Value!.AsObject()))
+        {
+            var relative = GuardedCode.ToRelative(file);
+            if (!GuardedCode.Files.ContainsKey(relative)) continue;
+            var root = GuardedCode.Parse(relative);
+            var lines = root.GetText().Lines;
+            var checks = root.DescendantNodes().Where(GuardedCode.IsCheck).Select(check => lines.GetLinePositionSpan(check.Span)).ToList();
+            var methods = types!.AsObject().SelectMany(type => type.Value!.AsObject());
+            foreach (var branch in methods.SelectMany(method => method.Value!["Branches"]!.AsArray()))
+            {
+                var line = (int)branch!["Line"]! - 1;
+                if (checks.Exists(check => check.Start.Line <= line && line <= check.End.Line)) continue;
+                yield return new(relative, line + 1, lines[line].ToString().Trim(), (int)branch["Hits"]! > 0);
+            }
+        }
+    }
+
+    private sealed record Branch(string Path, int Line, string Text, bool HasRun);
+}

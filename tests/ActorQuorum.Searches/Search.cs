@@ -1,0 +1,94 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Reflection;
+using ActorQuorum.AkkaHosting.Tests.Searches;
+using ActorQuorum.ClientSimulation;
+using ActorQuorum.Proofs;
+using ActorQuorum.Proofs.JournalClusters;
+using ActorQuorum.Proofs.JournalOperators;
+using ActorQuorum.Proofs.Pressure;
+using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Searches;
+using ActorQuorum.TestKit.Voting;
+using Xunit.Sdk;
+
+namespace ActorQuorum.Searches;
+
+/// <summary>One seed of a simulated run, or one comparison with a model on random inputs. It throws if a check fails.</summary>
+internal sealed record Search(string Kind, string Name, Action Run)
+{
+    public const string Models = "models";
+
+    private static readonly TimeSpan s_journalTime = TimeSpan.FromSeconds(15);
+
+    /// <summary>Each kind of run, and the number of its seeds in the standard set.</summary>
+    public static (string Kind, int Seeds, Action<ulong> Run)[] Runs { get; } =
+    [
+        ("faults", 48, seed => new SimulationRun(FullWorkload.For(seed)).Execute()),
+        ("pressure", 24, seed => new PressureRun(new() { Seed = seed }).Execute()),
+        ("sick", 4, seed => new SickMinorityRun(new() { Seed = seed }).Execute()),
+        ("full", 1, seed => new FullStoreRun(new() { Seed = seed }).Execute()),
+        ("clusters", 8, seed => new JournalClustersRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
+        ("operators", 48, seed => new JournalOperatorRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
+        ("client", 20, RunClient),
+        ("hosts", 8, RunHosts),
+        ("constant", 4, seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
+    ];
+
+    /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>
+    public static List<Search> Standard => [.. FindModels(), .. Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds))];
+
+    public static IEnumerable<Search> ForSeeds(string kind, ulong first, int count) => Enumerable.Range(0, count)
+        .Select(number => first + (ulong)number)
+        .Select(seed => new Search(kind, $"{kind} {seed}", () => Runs.Single(runs => runs.Kind == kind).Run(seed)));
+
+    /// <summary>Uses all processors. Returns the failures.</summary>
+    public static List<string> RunAll(IEnumerable<Search> searches, Action<string> report)
+    {
+        ConcurrentQueue<Search> waiting = new(searches);
+        ConcurrentQueue<string> failures = [];
+        var threads = Enumerable.Range(0, Environment.ProcessorCount).Select(_ => new Thread(Work)).ToList();
+        threads.ForEach(thread => thread.Start());
+        threads.ForEach(thread => thread.Join());
+        return [.. failures];
+
+        void Work()
+        {
+            while (waiting.TryDequeue(out var search))
+            {
+                var clock = Stopwatch.StartNew();
+                var error = Record.Exception(search.Run);
+                if (error is not null) failures.Enqueue($"{search.Name}: {error}");
+                report($"{search.Name}: {(error is null ? "passed" : "FAILED")} in {clock.Elapsed.TotalSeconds:0.0} s");
+            }
+        }
+    }
+
+    private static void RunClient(ulong seed)
+    {
+        if (ClientRun.Execute(seed) is (not null, var report)) Assert.Fail(report);
+    }
+
+    private static void RunHosts(ulong seed)
+    {
+        var outcome = SeedOutcome.Run(HostSearchTests.RunSeed, HostSearchTests.Options, seed, only: null);
+        if (outcome.Failure is { } failure) Assert.Fail(failure.Description);
+    }
+
+    /// <summary>Returns the tests that have the trait <c>Kind=search</c>.</summary>
+    private static IEnumerable<Search> FindModels() =>
+        from assembly in (string[])["ActorQuorum.Core.Tests", "ActorQuorum.Tests"]
+        from type in Assembly.Load(assembly).GetExportedTypes()
+        from method in type.GetMethods()
+        where method.CustomAttributes.Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" }])
+        from row in method.GetCustomAttributes<DataAttribute>().SelectMany(data => data.GetData(method)).DefaultIfEmpty([])
+        select new Search(Models, $"{type.Name}.{method.Name}({string.Join(", ", row)})", () => Invoke(method, row));
+
+    private static void Invoke(MethodInfo method, object[] row)
+    {
+        var arguments = method.GetParameters().Zip(row, (parameter, value) => Convert.ChangeType(value, parameter.ParameterType, null));
+        var test = Activator.CreateInstance(method.DeclaringType!);
+        using var disposable = test as IDisposable;
+        (method.Invoke(test, BindingFlags.DoNotWrapExceptions, null, [.. arguments], null) as Task)?.GetAwaiter().GetResult();
+    }
+}
