@@ -31,14 +31,22 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
     /// <summary>By default, a replica that has crashed is listed for this long.</summary>
     private static readonly TimeSpan s_suspicion = TimeSpan.FromSeconds(10);
 
+    private static readonly TimeSpan s_moment = TimeSpan.FromMilliseconds(200);
+
     private readonly Lock _gate = new();
     private long _answers;
     private long _failedAt;
+    private long _seenAt;
     private volatile bool _hasFailed;
     private volatile bool _isDirect;
     private Task<bool>? _probe;
 
     public long Answers => Volatile.Read(ref _answers);
+
+    /// <summary>Whether its last answer was an error of the server. Such answers are quick, and must not attract all requests.</summary>
+    public bool IsFailing { get; private set; }
+
+    public bool WasJustSeen => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_moment;
 
     public bool IsSuspect => _hasFailed && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _failedAt)) < s_suspicion;
 
@@ -59,8 +67,10 @@ internal sealed class ReplicaAddress(DnsEndPoint endpoint)
 
     public bool Is(DnsEndPoint target) => target.Port == endpoint.Port && target.Host.Trim('[', ']') == endpoint.Host;
 
-    public void OnAnswered()
+    public void OnAnswered(HttpStatusCode status)
     {
+        IsFailing = status >= HttpStatusCode.InternalServerError;
+        Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _answers);
         _hasFailed = false;
     }

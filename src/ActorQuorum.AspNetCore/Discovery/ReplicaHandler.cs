@@ -76,13 +76,27 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         var target = reachability.Of(url);
         var others = replicas.Where(next => next.Scheme == url.Scheme).Select(reachability.Of)
             .Where(other => other != target && !delivery.Failed.Contains(other));
-        var hasBetter = delivery.Failed.Contains(target) ? others.Any() : target.IsSuspect && others.Any(other => !other.IsSuspect);
+        var hasBetter = delivery.Failed.Contains(target)
+            ? others.Any()
+            : target.IsSuspect && others.Any(other => !other.IsSuspect && !other.IsFailing);
         if (hasBetter && ++delivery.Turns < MaxTurns) return s_passedOver;
 
         delivery.Target = target;
         delivery.HasChoice = delivery.Failed.Count + 1 < MaxAttempts && others.Any();
         var onlyReads = request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
         var canRepeat = delivery.HasChoice && onlyReads;
+
+        // An idle connection can lead to a machine that is gone, and this request could not be taken back from it.
+        if (delivery.HasChoice && !onlyReads && !target.WasJustSeen
+            && await target.IsMachineGoneAsync().WaitAsync(caller).ConfigureAwait(false))
+        {
+            target.Suspect();
+            delivery.Failed.Add(target);
+            return s_passedOver;
+        }
+
+        // .NET sends a request without content again if its connection closes. A refusal would then not prove that it was unsent.
+        if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch) request.Content ??= new ByteArrayContent([]);
 
         // A request with content keeps its token, because it can go on after the response has begun.
         using var givenUp = canRepeat ? CancellationTokenSource.CreateLinkedTokenSource(caller) : null;
@@ -91,7 +105,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
             var sending = base.SendAsync(request, givenUp?.Token ?? caller);
             if (await WaitAsync(sending, target, canRepeat).ConfigureAwait(false)) await givenUp!.CancelAsync().ConfigureAwait(false);
             var response = await sending.ConfigureAwait(false);
-            target.OnAnswered();
+            target.OnAnswered(response.StatusCode);
             return response;
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !caller.IsCancellationRequested)

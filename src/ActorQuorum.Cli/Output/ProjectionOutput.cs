@@ -48,7 +48,10 @@ internal static class ProjectionOutput
         var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);
         var halt = all.Select(stored => remedies.FindHalt(stored, stored.Slot.Tag)).FirstOrDefault(text => text is not null);
         var reported = all.Select(stored => stored.Problem).FirstOrDefault(text => text.Length > 0);
-        var problem = all.Any(stored => stored.HasGap) ? $"{remedies.Gap} {halt ?? reported}".TrimEnd() : halt ?? reported;
+
+        // The programs can know of a restore too.
+        var problem = first is { Halt: Halt.ByOperator, IsIdle: true } ? reported ?? halt : halt ?? reported;
+        if (all.Any(stored => stored.HasGap)) problem = $"{remedies.Gap} {problem}".TrimEnd();
         var state = first.Halt == Halt.Removed ? "removed"
             : halt is null && all.Any(stored => stored.HasOrder) ? "moving"
             : all.All(stored => stored.IsIdle) ? "stopped"

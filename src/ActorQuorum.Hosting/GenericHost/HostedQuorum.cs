@@ -49,11 +49,13 @@ internal sealed class AddedClient(QuorumClientOptions options)
     public Func<IConfiguration, QuorumClientOptions?>? ReadFrom { get; init; }
 
     /// <summary>The settings of a built host. A source that was added later can have replaced the connection.</summary>
-    public QuorumClientOptions Final => field ??=
-        Options.ReadAgain?.Invoke() is { } now && Differs(now) ? now with { ReadAgain = Options.ReadAgain, Home = new() } : Options;
+    public QuorumClientOptions Final => field ??= Options.ReadAgain?.Invoke() is { } now && Differ(Options, now)
+        ? now with { ReadAgain = Options.ReadAgain, Home = new() }
+        : Options;
 
     /// <summary>The text of the settings has all but the password.</summary>
-    public bool Differs(QuorumClientOptions other) => $"{other}" != $"{Options}" || other.Password != Options.Password;
+    public static bool Differ(QuorumClientOptions one, QuorumClientOptions other) =>
+        $"{one}" != $"{other}" || one.Password != other.Password;
 
     public static AddedClient? Find(IServiceCollection services) =>
         services.FirstOrDefault(service => service.ServiceType == typeof(AddedClient))?.ImplementationInstance as AddedClient;

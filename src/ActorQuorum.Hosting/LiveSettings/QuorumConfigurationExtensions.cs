@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using Microsoft.Extensions.Primitives;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -46,17 +47,38 @@ public static class QuorumConfigurationExtensions
         var added = hasNode ? null : AddedClient.Find(builder.Services);
         var replacement = TestQuorum.FindClient(builder.Configuration);
         if (added is not null) provider.Connect = () => Own(new(replacement ?? added.Options));
-        provider.Fallback = () => added?.ReadFrom is { } read && LateSources.Read(builder, read) is { } late && added.Differs(late)
-            ? () => Own(new(late))
-            : null;
+        provider.Fallback = () =>
+            added?.ReadFrom is { } read && LateSources.Read(builder, read) is { } late && AddedClient.Differ(added.Options, late)
+                ? () => Own(new(late))
+                : null;
         builder.Configuration.Add(provider);
         provider.Fallback = null;
+
+        // A later source can replace the connection. The program must not go on with the first cluster's settings until its host starts.
+        var sources = builder.Configuration.Sources.Count;
+        var used = added?.Options;
+        var following = ChangeToken.OnChange(builder.Configuration.GetReloadToken, () =>
+        {
+            if (Interlocked.Exchange(ref sources, builder.Configuration.Sources.Count) != sources) FollowConnection();
+        });
         HostedQuorum.AddTo(builder.Services);
         builder.Services.TryAddSingleton<RefusedSettings>();
 
         // The host creates its services in this order, so the others see the settings of a node.
-        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services => new SettingsService(provider, added, services)));
+        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services =>
+        {
+            following.Dispose();
+            FollowConnection();
+            return new SettingsService(provider, services);
+        }));
         return builder;
+
+        void FollowConnection()
+        {
+            if (added?.Options.ReadAgain?.Invoke() is not { } now || !AddedClient.Differ(used!, now)) return;
+            used = now;
+            provider.SwitchTo(() => Own(new(now with { ReadAgain = added.Options.ReadAgain })));
+        }
 
         static (QuorumStore, IDisposable) Own(QuorumClient client) => (client.Store, client);
     }
@@ -116,12 +138,11 @@ public static class QuorumConfigurationExtensions
     {
         private readonly QuorumConfigurationProvider _provider;
 
-        public SettingsService(QuorumConfigurationProvider provider, AddedClient? added, IServiceProvider services)
+        public SettingsService(QuorumConfigurationProvider provider, IServiceProvider services)
         {
             _provider = provider;
             provider.StartLogging(services.GetRequiredService<ILogger<QuorumConfigurationProvider>>());
             services.GetRequiredService<RefusedSettings>().Follow(() => provider.Problem);
-            if (added is not null && added.Differs(added.Final)) provider.Disconnect();
             provider.Connect ??= () => (services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration)), null);
             provider.Start();
         }

@@ -60,8 +60,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// <summary>The options that are being created begin by listing their section. A text in its place would reset them all.</summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        if (BoundSection.Is(parentPath) && TryGet(parentPath, out var text) && text is not null && !_names.IsDocument(parentPath)
-            && !base.GetChildKeys([], parentPath).Any())
+        if (BoundSection.Is(parentPath) && _names.IsText(parentPath))
         {
             throw new InvalidOperationException(
                 $"The key '{prefix}{parentPath.Replace(':', '/')}' is not a JSON object. Correct it, or delete it.");
@@ -70,12 +69,19 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         return base.GetChildKeys(earlierKeys, parentPath);
     }
 
-    /// <summary>Forgets a cluster that the built host does not use.</summary>
-    public void Disconnect()
+    /// <summary>Forgets its cluster, and reads the settings of another one.</summary>
+    public void SwitchTo(Func<(QuorumStore Store, IDisposable? Client)> connect)
     {
         Stop();
-        Connect = null;
-        lock (_showing) _names = new(json);
+        Connect = connect;
+        lock (_showing)
+        {
+            _names = new(json);
+            _shown = null;
+            Data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
+        }
+
+        Start();
     }
 
     /// <exception cref="QuorumException">The settings cannot be read, and are not optional.</exception>
@@ -95,8 +101,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
             if (Fallback?.Invoke() is { } other)
             {
                 Fallback = null;
-                Connect = other;
-                Start();
+                SwitchTo(other);
                 return;
             }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using ActorQuorum.Stores;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.LiveSettings;
@@ -22,17 +23,20 @@ internal sealed class SettingNames(JsonSettings json)
     /// list of JSON values, and for an object whose quotes a shell has removed.
     /// </summary>
     private static readonly Regex s_meantAsJson = new(
-        """(?m:^[\s'"{\[\\]*"[^"\n]*"\s*:)|^['"\s]*[{\[]\s*(["'“]|-?\d+\s*,[^}]*$)"""
-        + """|^['"\s]*\{\s*[A-Za-z_][\w.]*\s*(:\s|:[{\[]|:[^{}]*\}?['"\s]*$)""",
+        """(?m:^[\s'"{\[\\]*"[^"\n]*"\s*:)|^['"\s]*[{\[]\s*(["'“]|-?\d+\s*,[^})]*$)"""
+        + """|^['"\s]*\{\s*[A-Za-z_][\w.]*\s*(:\s|:[{\[]|:(-?\d|true|false|[^{}]*,\w+:)[^{}]*\}?['"\s]*$)""",
         RegexOptions.NonBacktracking);
 
     /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
-    private volatile Dictionary<string, Document> _documents = [];
+    private Dictionary<string, Document> _documents = [];
+
+    private volatile HashSet<string> _texts = [];
 
     /// <summary>Whether the last read has met a document that it cannot take.</summary>
     public bool HasRefusedDocument { get; private set; }
 
-    public bool IsDocument(string name) => _documents.ContainsKey(name);
+    /// <summary>Whether a key has a plain value. An empty one that was created only as a folder for others does not count.</summary>
+    public bool IsText(string name) => _texts.Contains(name);
 
     /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
     /// <param name="entries">The keys, in the store's order.</param>
@@ -40,26 +44,34 @@ internal sealed class SettingNames(JsonSettings json)
     /// <param name="warnings">Gets a text for each hidden key, and each document that cannot be read. They contain no values.</param>
     public Dictionary<string, string?> Read(IEnumerable<StoreEntry> entries, int prefixBytes, ISet<string> warnings)
     {
+        var hasRefused = false;
         var keys = new Dictionary<string, StoreEntry>(StringComparer.OrdinalIgnoreCase);
         foreach (var entry in entries)
         {
             var name = new Bytes(entry.Key.Memory[prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
             if (keys.TryGetValue(name, out var hidden)) warnings.Add($"'{entry.Key}' hides '{hidden.Key}': delete one of them");
             if (name.Length > 0) keys[name] = entry;
+            if (name is not ("" or [.., ':']) || !s_meantAsJson.IsMatch(ReadText(entry.Value))) continue;
+            warnings.Add($"'{entry.Key}' names no section, so its document has no effect: end the key with the section's name");
+            hasRefused = true;
         }
 
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
         var documents = new Dictionary<string, Document>(StringComparer.OrdinalIgnoreCase);
+        var folders = keys.Keys.Select(ConfigurationPath.GetParentPath).ToHashSet(StringComparer.OrdinalIgnoreCase);
         var room = MaxExpandedLength;
-        var hasRefused = false;
+        var texts = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = ReadText(entry.Value);
-            var values = TryExpand(name, text, ref room, out var problem);
-            if (problem is not null && _documents.TryGetValue(name, out var previous) && previous.CreatedAt == entry.CreateRevision)
+            var values = TryExpand(name, text, ref room, out var isArray, out var problem);
+            var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
+            if (previous?.IsArray == !isArray) problem ??= isArray ? "it was an object" : "it was an array";
+            if (problem is not null && previous is not null)
             {
-                warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. To make it a text, delete it first");
+                warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. To change its kind, delete it first");
                 values = previous.Values;
+                isArray = previous.IsArray;
                 hasRefused = true;
             }
             else if (problem is not null && (problem != NoDocument || s_meantAsJson.IsMatch(text)))
@@ -68,12 +80,14 @@ internal sealed class SettingNames(JsonSettings json)
                 hasRefused = true;
             }
 
-            if (values is not null) documents[name] = new(entry.CreateRevision, values);
+            if (values is not null) documents[name] = new(entry.CreateRevision, isArray, values);
+            else if (text.Length > 0 || entry.Version > 1 || !folders.Contains(name)) texts.Add(name);
             foreach (var value in values ?? []) settings[value.Name] = value.Value;
             if (values is null || json == JsonSettings.AsSectionsAndText) settings[name] = text;
         }
 
         _documents = documents;
+        _texts = texts;
         HasRefusedDocument = hasRefused;
         return settings;
     }
@@ -86,18 +100,20 @@ internal sealed class SettingNames(JsonSettings json)
     }
 
     /// <summary>A document that has a name twice returns both its values and a problem.</summary>
-    private static List<Setting>? TryExpand(string name, string text, ref int room, out string? problem)
+    private List<Setting>? TryExpand(string name, string text, ref int room, out bool isArray, out string? problem)
     {
         problem = NoDocument;
+        isArray = false;
         if (text.AsSpan().TrimStart() is not (['{' or '[', ..] or ['/', '/' or '*', ..])) return null;
         try
         {
             using var document = JsonDocument.Parse(text, s_asInAppSettings);
             if (document.RootElement.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)) return null;
+            isArray = document.RootElement.ValueKind == JsonValueKind.Array;
             List<Setting> values = [];
             Expand(name, document.RootElement, values, ref room);
             var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-            var isAmbiguous = values.Exists(value => !names.Add(value.Name) && !value.IsSection);
+            var isAmbiguous = json == JsonSettings.AsSections && values.Exists(value => !names.Add(value.Name) && !value.IsSection);
             problem = room < 0 ? "the JSON documents have too many values" : isAmbiguous ? "it has a name twice" : null;
             return room < 0 ? null : values;
         }
@@ -137,5 +153,5 @@ internal sealed class SettingNames(JsonSettings json)
 
     private readonly record struct Setting(string Name, string? Value, bool IsSection = false);
 
-    private sealed record Document(long CreatedAt, List<Setting> Values);
+    private sealed record Document(long CreatedAt, bool IsArray, List<Setting> Values);
 }

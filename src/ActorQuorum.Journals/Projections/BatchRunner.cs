@@ -5,7 +5,7 @@ namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
 /// Gives a worker's events to the handler, and commits them. It halves the size of its batches after each one that fails. That finds the
-/// event behind an error, and lets a handler go on whose writes do not fit into one transaction.
+/// event behind an error, and lets a handler go on that writes a key twice, or too much for one transaction.
 /// </summary>
 internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 {
@@ -28,8 +28,6 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         {
             var writes = await HandleAsync(events, abort).AnyContext();
 
-            // The second write of a key may have built on a read, which does not see the first one.
-            if (RemoveOverwritten(writes) && events.Count > 1) return Shrink(events);
             try
             {
                 if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
@@ -44,17 +42,6 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 
         Shrink(events);
         throw new QuorumException(QuorumError.Refused, "a condition of the handler's transaction stays false");
-    }
-
-    /// <summary>Keeps the last write of each key. Returns whether there were others.</summary>
-    private static bool RemoveOverwritten(StoreTransaction writes)
-    {
-        var all = writes.Request.Success;
-        var last = all.Reverse().DistinctBy(write => write.RequestPut?.Key ?? write.RequestDeleteRange.Key).Reverse().ToList();
-        if (last.Count == all.Count) return false;
-        all.Clear();
-        all.AddRange(last);
-        return true;
     }
 
     private async Task<StoreTransaction> HandleAsync(List<FoundEvent> events, CancellationToken abort)

@@ -46,7 +46,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     public Task StopAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(name, (stored, _) => Stop(stored, Halt.ByOperator), cancellationToken);
 
-    /// <summary>Gives the order to go on from a position, or from the present one if that is null. It accepts each gap.</summary>
+    /// <summary>Gives the order to go on from a position, or from the present one if that is null.</summary>
     public async Task OrderAsync(string name, JournalPosition? target, CancellationToken cancellationToken)
     {
         if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
@@ -55,14 +55,18 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
         Registration Order(Registration stored, int cluster)
         {
-            var next = stored with
-            {
-                Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId, AcceptedLosses = stored.Account.Losses,
-            };
+            var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
+
+            // An operator who only lifts a stop may not know of a gap.
+            if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
+
+            // All deleted events stay until a program names its query and its limit.
+            if (stored.Slot.MaxKeptBytes == 0)
+                next = next with { Slot = stored.Slot with { Tag = null, MaxKeptBytes = ProjectionPlan.DefaultMaxKeptBytes } };
 
             // An order that waits must not get lost, because its operator may have emptied the view.
             if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
-            var slot = stored.Slot with { Passed = ProjectionSlot.At(target.GetOffset(cluster)) };
+            var slot = next.Slot with { Passed = ProjectionSlot.At(target.GetOffset(cluster)) };
             next = next with { Order = order, Target = target, Slot = slot };
             return target == JournalPosition.Start ? next with { Begun = (stored.RaftId, stored.Account.Erasures), Skipped = [] } : next;
         }
@@ -135,8 +139,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     }
 
     /// <summary>An operator's stop does not hide a weightier reason.</summary>
-    private static Registration Stop(Registration stored, Halt reason) =>
-        stored with { Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None };
+    private static Registration Stop(Registration stored, Halt reason) => stored with
+    {
+        Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None, Problem = "",
+    };
 
     private static async IAsyncEnumerable<FoundEvent> ReadUnhandledAsync(
         Registration stored, [EnumeratorCancellation] CancellationToken cancellationToken)

@@ -81,7 +81,8 @@ internal sealed class ProjectionFolder
 
             // The events may be a copy of the other journal's, with the same view.
             var needsPosition = !isFirst && await HasEventsAsync(plan.Journal, stop).AnyContext();
-            await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, needsPosition ? 0 : outer.RaftId, 0), null, stop).AnyContext();
+            var raftId = needsPosition ? 0 : await outer.FindOriginAsync(plan, stop).AnyContext();
+            await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, raftId, 0), null, stop).AnyContext();
         }
     }
 
@@ -132,6 +133,19 @@ internal sealed class ProjectionFolder
             if (await new StoreReader(part.Unqueued).FindFirstAsync(ids, stop).AnyContext() is not null)
                 return true;
         return false;
+    }
+
+    /// <summary>A backup can be older than the folder. Until its next write, a journal in the same cluster shows that restore.</summary>
+    private async Task<long> FindOriginAsync(ProjectionPlan plan, CancellationToken stop)
+    {
+        foreach (var part in (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts)
+        {
+            if ((await Registration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId != RaftId) continue;
+            var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
+            if (issued.ClusterId != 0) return issued.ClusterId;
+        }
+
+        return RaftId;
     }
 
     private async Task<bool> BelongsToAsync(ProjectionPlan plan, CancellationToken stop)

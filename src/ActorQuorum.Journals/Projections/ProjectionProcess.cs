@@ -88,8 +88,8 @@ internal sealed class ProjectionProcess
         var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
         folder = await folder.ReadAgainAsync(stop).AnyContext();
 
-        // The source is missing if somebody has deleted all keys, to begin again.
-        var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
+        // The source is missing if somebody has deleted all keys, to begin again, or if a restored backup is older than it.
+        var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
         if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source with { RaftId = folder.RaftId };
         if (source != folder.Source)
         {

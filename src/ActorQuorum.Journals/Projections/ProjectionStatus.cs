@@ -18,6 +18,8 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>One for each cluster.</summary>
     public IReadOnlyList<Registrar> Registrars { get; private set; } = [];
 
+    public OffsetSource? Source => _reading?.Folder.Source;
+
     public int Workers => crew.Workers.Count;
 
     /// <summary>The lag of this process's workers, or the time for which some slices have had none.</summary>
@@ -33,7 +35,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
         ?? (Lag <= plan.MaxLag ? null : new(IsLate ? "A worker is further behind than MaxLag." : "A worker is catching up."));
 
-    public ProjectionProblem? Problem => Halt ?? Gap ?? Waiting ?? OwnProblem ?? Failure ?? Unknown ?? OfOthers;
+    public ProjectionProblem? Problem => Join(Halt, Gap, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
 
     private IEnumerable<Registration> Registrations => Registrars.Select(registrar => registrar.Latest).OfType<Registration>();
 
@@ -47,7 +49,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         {
             var text = Registrations.Select(stored => plan.Remedies.FindHalt(stored, plan.Tag)).FirstOrDefault(halt => halt is not null);
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
-                text ??= source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
+                text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
             return text is null ? null : new(text) { NeedsDecision = true };
         }
     }
@@ -70,7 +72,11 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private ProjectionProblem? OfOthers =>
         _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other
             ? new($"In another process: {other.Problem}")
-            : null;
+            : OfOlder;
+
+    private ProjectionProblem? OfOlder => _reading?.Folder.HasOnlyClaims == false
+        ? new("Another process is starting, or has version 0.11 and so misses the events that actors delete.")
+        : null;
 
     public void OnRead(ProjectionFolder folder, int clusters)
     {
@@ -92,10 +98,14 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         LogChange();
     }
 
+    /// <summary>One problem must not hide another, because a decision accepts them all.</summary>
+    private static ProjectionProblem? Join(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
+        first is null || next is null ? first ?? next : first with { Text = $"{first.Text} {next.Text}" });
+
     /// <summary>The workers log their own errors.</summary>
     private void LogChange()
     {
-        var problem = Halt ?? Gap ?? Failure;
+        var problem = Join(Halt, Gap, Failure);
         if (problem is not null && problem.Text != _logged) plan.Failed?.Invoke(problem);
         _logged = problem?.Text;
     }

@@ -9,7 +9,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public string Command =>
         $"aq journal projections {Name}{(KeyPrefix == PersistenceKeys.DefaultPrefix ? "" : $" --key-prefix {KeyPrefix}")}";
 
-    public string Restored => $"It has stopped after a restore, because its view can have events that are lost. {Decide}";
+    public string Restored => $"It has stopped after a restore, because its view can have events that are lost. {StopAndDecide}.";
 
     public string UnknownOffsets =>
         $"a restore has lost events that the projection has handled, or its offsets belong to another journal. {StopAndDecide}";
@@ -30,12 +30,13 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     /// <summary>Returns null if a projection with this query may work, once it has carried out its order.</summary>
     public string? FindHalt(Registration stored, string? tag) => stored switch
     {
-        { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that its view has. {Decide}",
-        { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {Decide}",
+        { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that its view has. {StopAndDecide}.",
+        { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",
         { Halt: not Halt.None } => $"An operator has stopped it. {Decide}",
         { HasOrder: true } => stored.OrderedIn == stored.RaftId ? null : Restored,
         { Slot.MaxKeptBytes: > 0 } when stored.Slot.Tag != tag =>
-            $"Its view was made from {DescribeQuery(stored.Slot.Tag)}, but this program reads {DescribeQuery(tag)}. {Decide}",
+            $"Its view was made from {DescribeQuery(stored.Slot.Tag)}, but this program reads {DescribeQuery(tag)}. "
+            + $"First stop all programs with the former query. {StopAndDecide}.",
         _ => null,
     };
 }

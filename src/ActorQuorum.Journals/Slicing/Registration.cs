@@ -64,6 +64,9 @@ internal sealed record Registration(JournalPart Part, string Name, ProjectionSlo
 
     public bool HasOrder => OrderedIn != 0;
 
+    /// <summary>A stop clears the problem. So a problem after it comes from a running program, which waits for a worker.</summary>
+    public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
+
     public bool HasGap => Account.Losses > AcceptedLosses;
 
     /// <summary>Whether the view can have events that the journal has forgotten, so that an import can bring them again.</summary>

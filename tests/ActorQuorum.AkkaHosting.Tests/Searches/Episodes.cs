@@ -9,7 +9,10 @@ namespace ActorQuorum.AkkaHosting.Tests.Searches;
 internal sealed class Episodes(SimulatedCluster cluster, Application shop)
 {
     private static readonly string[] s_badEdits =
-        ["", " \n", "\"Discount\": 7}", "'{\"Discount\": 7}'", "{\"Discount\": 7", "{Discount: 7}", "7", "{\"Discount\": \"7%\"}"];
+    [
+        "", " \n", "\"Discount\": 7}", "'{\"Discount\": 7}'", "{\"Discount\": 7", "{Discount: 7}", "7", "{\"Discount\": \"7%\"}",
+        "[{\"Discount\": 7}]",
+    ];
 
     private readonly Operator _operator = new(cluster, shop);
 

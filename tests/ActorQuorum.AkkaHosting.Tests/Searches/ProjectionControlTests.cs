@@ -50,6 +50,22 @@ public sealed class ProjectionControlTests
     });
 
     [Fact]
+    public void A_stop_waits_for_a_batch_that_outlasts_the_phases_of_Akka() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(async batch =>
+        {
+            await Task.Delay(TimeSpan.FromSeconds(24), batch.Services.GetRequiredService<TimeProvider>(), batch.CancellationToken);
+            await AppendAsync(batch);
+        });
+
+        _cluster.Stop(_host);
+        _cluster.RunUntil(() => !_host.IsRunning, "the host has stopped", withinSeconds: 20);
+
+        Read("seen").ShouldBe("1");
+    });
+
+    [Fact]
     public void A_condition_that_stays_false_is_reported() => Run(() =>
     {
         Write(Record("a", 1, count: 1));
@@ -83,6 +99,7 @@ public sealed class ProjectionControlTests
         if (isOld) _cluster.Run(program => program.Store.PutAsync("akka-projections/view/offsets/0000", $"0-1023:0:{end.Offsets[0]}"));
         else Operate(admin => admin.OrderAsync(Name, end, default));
         Write(Record("a", 2, count: 1));
+        if (!isOld) Delete(to: 2);
 
         Start(AppendAsync);
 
@@ -99,7 +116,7 @@ public sealed class ProjectionControlTests
         Start(AppendAsync);
         Operate(admin => admin.StopAsync(Name, default));
         Write(Record("a", 1, count: 2));
-        foreach (var to in new[] { 1, 2 }) _cluster.Run(program => new IdDeleter(Route(program), "a", null).DeleteAsync(to, null, default));
+        foreach (var to in new[] { 1, 2 }) Delete(to);
         (Count('e'), Count('k')).ShouldBe((0, 1));
 
         if (step == "erase") _cluster.Run(program => new IdEraser(Route(program), "a").EraseAsync(waitsForFiles: false, default));
@@ -107,6 +124,33 @@ public sealed class ProjectionControlTests
 
         (Count('k'), Read("seen")).ShouldBe((0, seen));
         ShouldBe(step == "continue" ? HealthStatus.Healthy : HealthStatus.Unhealthy);
+    });
+
+    [Fact]
+    public void A_stop_neither_hides_a_gap_nor_does_its_end_accept_it() => Run(() =>
+    {
+        Start(AppendAsync);
+        Operate(admin => admin.StopAsync(Name, default));
+        for (var next = 1; next <= 5; next++) Write(Record("a", next, count: 1));
+        Delete(to: 5);
+        _cluster.RunFor(TimeSpan.FromSeconds(3));
+        ShouldBe(HealthStatus.Unhealthy, "operator has stopped.*lacks deleted events");
+
+        Operate(admin => admin.OrderAsync(Name, null, default));
+        ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
+        Operate(admin => admin.OrderAsync(Name, null, default));
+        ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Fact]
+    public void A_process_of_version_0_11_is_reported_and_keeps_a_stop_unconfirmed() => Run(() =>
+    {
+        _cluster.Run(program => program.Store.PutAsync("akka-projections/view/processes/old", "1"));
+        Start(AppendAsync);
+        ShouldBe(HealthStatus.Degraded, "version 0.11");
+
+        Operate(admin => admin.StopAsync(Name, default));
+        _cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking.ShouldBeTrue();
     });
 
     [Fact]
@@ -185,6 +229,7 @@ public sealed class ProjectionControlTests
             .WithQuorumProjection(Name, tag is null ? ProjectionQuery.AllEvents : ProjectionQuery.ByTag(tag), CountAsync, options =>
             {
                 options.BatchSize = batchSize;
+                options.MaxKeptBytes = 1000;
                 options.MaxBackoff = TimeSpan.FromSeconds(1);
             })));
         _cluster.RunFor(TimeSpan.FromSeconds(8));
@@ -204,6 +249,8 @@ public sealed class ProjectionControlTests
 
     private void Write(params RecordWrite[] records) =>
         _cluster.Run(program => Task.WhenAll(records.Select(new SlicedWriter(Route(program)).WriteAsync)));
+
+    private void Delete(int to) => _cluster.Run(program => new IdDeleter(Route(program), "a", null).DeleteAsync(to, null, default));
 
     private string? Read(string key) => _cluster.Run(program => program.Store.GetAsync(key))?.Value.ToString();
 

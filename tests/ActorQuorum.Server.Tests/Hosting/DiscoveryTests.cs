@@ -155,6 +155,31 @@ public sealed class DiscoveryTests
     }
 
     [Fact]
+    public async Task A_POST_without_a_body_is_not_repeated_if_its_replica_crashes_after_reading_it()
+    {
+        using var crashing = new TcpListener(IPAddress.Loopback, 0);
+        crashing.Start();
+        var url = $"http://{crashing.LocalEndpoint}";
+        await using var served = await ServedNode.StartAsync();
+        await served.Store.PutAsync("services/shop/crashing", url).InTime();
+        await using var app = await StartShopAsync(served.Connection, s_lasting);
+        await WaitForAsync(app, "http://shop", url, app.Urls.Single());
+        using var http = app.Get<IHttpClientFactory>().CreateClient();
+
+        var posting = Task.Run(async () =>
+        {
+            for (var i = 0; i < 2; i++) await http.PostAsync(new Uri("http://shop/order"), null);
+        });
+        using (var connection = await crashing.AcceptSocketAsync().InTime())
+        {
+            await connection.ReceiveAsync(new byte[4096]);
+            crashing.Stop();
+        }
+
+        await Should.ThrowAsync<HttpRequestException>(posting);
+    }
+
+    [Fact]
     public async Task The_list_is_read_before_the_first_call()
     {
         await using var rig = await ServerRig.OpenAsync();

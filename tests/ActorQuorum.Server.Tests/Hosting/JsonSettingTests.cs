@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using ActorQuorum.LiveSettings;
 using ActorQuorum.Server.Tests.Clients;
 using ActorQuorum.Stores;
@@ -21,15 +22,16 @@ public sealed class JsonSettingTests
             var random = new Random(seed);
             var text = Draw(random, depth: 0);
             if (seed % 3 == 0) text = text.Remove(random.Next(text.Length), 1);
+            var old = Regex.IsMatch(text, @"^(?>\s|//.*|/\*(?s:.*?)\*/)*\[") ? "[1]" : "{\"old\": 1}";
             var encoding = s_encodings[random.Next(s_encodings.Length)];
             var names = new SettingNames(JsonSettings.AsSections);
-            Read(names, "{\"old\": 1}");
+            Read(names, old);
 
             var settings = Read(names, (byte[])[.. encoding.Preamble, .. encoding.GetBytes(text)]);
 
             var expected = ReadAsFile(text);
             names.HasRefusedDocument.ShouldBe(expected is null, text);
-            settings.ShouldBe(expected ?? ReadAsFile("{\"old\": 1}")!, ignoreOrder: true, text);
+            settings.ShouldBe(expected ?? ReadAsFile(old)!, ignoreOrder: true, text);
         }
     }
 
@@ -45,6 +47,8 @@ public sealed class JsonSettingTests
     [InlineData("{Timestamp:HH:mm} [{Level}] {Message:lj}", false)]
     [InlineData("[{Level:u3}] \"{Message}\"", false)]
     [InlineData("{0:N2}", false)]
+    [InlineData("{id:int}", false)]
+    [InlineData("[0,100)", false)]
     [InlineData("//server/share", false)]
     public void A_new_replica_tells_a_broken_document_from_a_text(string text, bool isBroken)
     {

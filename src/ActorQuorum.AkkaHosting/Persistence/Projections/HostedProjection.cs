@@ -21,6 +21,8 @@ internal sealed class HostedProjection(
 {
     public const string MeterName = "ActorQuorum.Projections";
 
+    private const string Phase = "quorum-projections";
+
     /// <summary>The workers of a process that has crashed move after this time.</summary>
     private static readonly TimeSpan s_timeToLive = TimeSpan.FromSeconds(10);
 
@@ -29,18 +31,32 @@ internal sealed class HostedProjection(
 
     private volatile ProjectionProcess? _process;
 
+    /// <summary>A phase of its own gives the last batches their time, and leaves the timeouts of the other phases alone.</summary>
+    public static string PhaseSettings { get; } = $$"""
+        akka.coordinated-shutdown.phases {
+          {{Phase}} { timeout = {{(int)ProjectionPlan.Grace.TotalSeconds + 5}}s, depends-on = [service-requests-done] }
+          service-stop.depends-on = [service-requests-done, {{Phase}}]
+        }
+        """;
+
     public async Task StartAsync(ActorSystem system)
     {
         var process = _process = new(CreatePlan(system), options.Workers, s_timeToLive);
         var stop = new CancellationTokenSource();
         var abort = new CancellationTokenSource();
         var running = Task.Run(() => RunAsync(system, process, stop.Token, abort.Token));
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, $"quorum-projection-{name}", async () =>
+
+        // A program with its own order of phases may not run the first one in time.
+        foreach (var phase in new[] { Phase, CoordinatedShutdown.PhaseServiceStop })
         {
-            await stop.CancelAsync().ConfigureAwait(false);
-            await running.ConfigureAwait(false);
-            return Done.Instance;
-        });
+            CoordinatedShutdown.Get(system).AddTask(phase, $"quorum-projection-{name}", async () =>
+            {
+                await stop.CancelAsync().ConfigureAwait(false);
+                await running.ConfigureAwait(false);
+                return Done.Instance;
+            });
+        }
+
         system.RegisterOnTermination(() =>
         {
             stop.Cancel();
@@ -60,6 +76,14 @@ internal sealed class HostedProjection(
         var text = FormattableString.Invariant($"The projection '{name}' is {lag.TotalSeconds:0.#} s behind. {problem?.Text}").TrimEnd();
         Dictionary<string, object> data = new() { ["lag-seconds"] = lag.TotalSeconds, ["workers"] = process.Workers };
         return Task.FromResult(new HealthCheckResult(status, text, problem?.Cause, data));
+    }
+
+    private static void KeepLastWrites(StoreTransaction writes)
+    {
+        var all = writes.Request.Success;
+        var last = all.Reverse().DistinctBy(write => write.RequestPut?.Key ?? write.RequestDeleteRange.Key).Reverse().ToList();
+        all.Clear();
+        all.AddRange(last);
     }
 
     private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop, CancellationToken abort)
@@ -106,6 +130,9 @@ internal sealed class HostedProjection(
                     CancellationToken = stop,
                 }).ConfigureAwait(false);
             }
+
+            // Among several events, the second write of a key may have built on a read, which does not see the first one.
+            if (events.Count == 1) KeepLastWrites(writes);
         }
     }
 }

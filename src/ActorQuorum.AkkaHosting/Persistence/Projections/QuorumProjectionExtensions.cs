@@ -1,6 +1,5 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.AkkaHosting.Persistence.Projections;
-using ActorQuorum.Journals.Projections;
 using ActorQuorum.StateMachine.Appends;
 using Akka.Hosting;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -40,11 +39,8 @@ public static class QuorumProjectionExtensions
         if (!s_names.GetOrCreateValue(builder).Add(name))
             throw new ArgumentException($"The projection '{name}' is added twice.", nameof(name));
         var projection = new HostedProjection(name, query, handle, options);
-
-        // Akka gives this phase five seconds, unless the program has set a time.
-        var seconds = (int)ProjectionPlan.Grace.TotalSeconds + 5;
         return builder
-            .AddHocon($"akka.coordinated-shutdown.phases.service-stop.timeout = {seconds}s", HoconAddMode.Append)
+            .AddHocon(HostedProjection.PhaseSettings, HoconAddMode.Append)
             .WithHealthCheck($"quorum-projection-{name}", projection, HealthStatus.Unhealthy, ["akka", "quorum", "projection"])
             .AddStartup((system, _) => projection.StartAsync(system));
     }

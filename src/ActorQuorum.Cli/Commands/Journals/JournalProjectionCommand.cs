@@ -127,23 +127,22 @@ internal sealed class JournalProjectionCommand
             return null;
         }
 
-        if (parsed.GetValue(_from) is { } text)
-        {
-            var position = text == "end" ? await admin.FindEndAsync(default) : JournalPosition.Parse(text.Trim());
-            if (position is null) throw Misuse("--from needs 'end', or an offset from `aq journal show`.");
-            _confirmation.Require(parsed, "The view must have exactly the events up to this offset.");
-            return position;
-        }
+        var text = parsed.GetValue(_from)?.Trim();
+        var position = text == "end" ? await admin.FindEndAsync(default) : JournalPosition.Parse(text ?? "0");
+        if (position is null) throw Misuse("--from needs 'end', or an offset from `aq journal show`.");
+        if (position.Slices == SliceRange.All && position.Offsets.All(offset => offset == 0)) position = JournalPosition.Start;
 
-        // A worker that runs would write into the emptied view, and the rebuild would count those events twice.
-        if ((await admin.ReadAsync(projection.Name, default)).All(stored => stored is { Halt: Halt.None, IsIdle: false, HasOrder: false }))
+        // A worker that runs would write into the prepared view, which would then get those events twice.
+        if (text != "end" && (await admin.ReadAsync(projection.Name, default)).Any(stored => stored.MayBeWorking))
         {
             throw new CommandFailedException(
-                ExitCode.Failed, $"the projection may be running. Run `{projection.Command} --stop`, empty its view, and then rebuild it.");
+                ExitCode.Failed, $"the projection may be running. Run `{projection.Command} --stop`, prepare its view, and try again.");
         }
 
-        if (await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEvents);
-        _confirmation.Require(parsed, "The handler gets all stored events again. Empty the view now, unless it ignores repeated events.");
-        return JournalPosition.Start;
+        if (text != "end" && await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEvents);
+        _confirmation.Require(parsed, position == JournalPosition.Start
+            ? "The handler gets all stored events again. Empty the view now, unless it ignores repeated events."
+            : "The view must have exactly the events up to this offset.");
+        return position;
     }
 }
