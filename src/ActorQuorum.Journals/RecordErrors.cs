@@ -32,8 +32,9 @@ internal static class RecordErrors
     public static QuorumException LostSnapshot(long sequenceNr) => Refuse(
         $"the snapshot {sequenceNr} that this actor relies on is gone. The cluster may have been restored, or the id erased. {Restart}");
 
-    public static QuorumException MissingSnapshot(long deletedTo) => Refuse(
-        $"the events up to {deletedTo} are deleted, and the snapshot that replaced them is missing. A restore may have lost it. "
+    public static QuorumException MissingSnapshot(long deletedTo, string? cluster = null) => Refuse(
+        $"the events up to {deletedTo} are deleted, and the snapshot that replaced them is missing. A restore may have lost it"
+        + (cluster is null ? ". " : $", in cluster '{cluster}'. ")
         + "Check the key prefix of the snapshot store. Otherwise import the id from a backup that has the snapshot, or erase the id");
 
     public static QuorumException ForeignSnapshot(long sequenceNr) => Refuse(

@@ -21,6 +21,7 @@ internal static class FullWorkload
         SlowReaders = true,
         LargeSnapshots = seed % 5 == 0,
         SilentCuts = true,
+        IsHarsh = seed % 13 > 3,
         Journal = seed % 7 < 3,
         Processors = seed % 11 < 5,
     };

@@ -99,6 +99,18 @@ internal static class RandomSettings
             : null;
     }
 
+    /// <summary>Lowers the thresholds that only a heavy load would reach.</summary>
+    public static LimitOptions ChooseThresholds(ulong seed, LimitOptions limits)
+    {
+        var random = new SplitMix64(seed ^ 0x7423_5401);
+        return limits with
+        {
+            ManyLeases = Draw(1, 5), RoundCommands = Draw(2, 5), BatchPuts = Draw(2, 3), PendingSizeBytes = Draw(512, 16),
+        };
+
+        int Draw(int least, int doublings) => least << (int)random.Below(doublings);
+    }
+
     public static bool ChoosesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;
 
     /// <summary>

@@ -86,6 +86,7 @@ public sealed class SimulationRun
         NodeOptions Choose(NodeOptions node) => limits(node) with
         {
             Election = node.Election with { Priority = (options.Priorities ?? priorities)?.Invoke(node.Name) ?? node.Election.Priority },
+            Limits = options.IsHarsh ? RandomSettings.ChooseThresholds(options.Seed, limits(node).Limits) : limits(node).Limits,
             Snapshot = snapshots ?? node.Snapshot,
             Compaction = (_compaction ?? node.Compaction) with { JournalAge = TimeSpan.FromSeconds((long)(options.Seed % 5)) },
             Log = ChooseStorage(limits(node).Log) with { CheckInterval = checkInterval },
@@ -129,7 +130,7 @@ public sealed class SimulationRun
         if (_options.Leases) StartLeaseClients();
         var invariants = Cluster.Invariants;
         var committed = new CommittedChanges(invariants.Committed, invariants.Writes, new(Cluster.Nodes[0].Builder.Processors));
-        if (_options.Bursts) Add(new BurstWriter(Cluster, new(_options.Seed ^ 0xB025_7000), committed));
+        if (_options.Bursts) Add(new BurstWriter(Cluster, new(_options.Seed ^ 0xB025_7000), committed, _options.IsHarsh));
         if (_options.Processors) Add(new ProcessorWorkload(Cluster, new(_options.Seed ^ 0x940C_E550), committed));
         if (Cluster.SlowReads is { } reads)
         {
@@ -143,6 +144,7 @@ public sealed class SimulationRun
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
         var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults);
         Faults = nemesis.Faults;
+        if (_options.IsHarsh && _allowedFaults.Contains(FaultKind.PowerLoss)) nemesis.CutPowerAtDiskCalls();
         var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;
         var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
         var isWindows = _options.Windows ?? (!_options.Faults.IsEmpty && WindowsDisks.AreChosen(_options.Seed));

@@ -6,7 +6,7 @@ using ActorQuorum.TestKit.Cluster.Calls;
 
 namespace ActorQuorum.ClientSimulation;
 
-/// <summary>One seed: services with real clients, in surroundings that the seed draws, under one fault after another.</summary>
+/// <summary>One seed: services with real clients, in surroundings that the seed draws, under faults.</summary>
 internal sealed class ClientRun
 {
     private const int Faults = 3;
@@ -27,10 +27,11 @@ internal sealed class ClientRun
     private readonly LeaderWorkload _leaders = new();
     private readonly LockWorkload _locks;
     private readonly List<(SimulatedProgram Program, Service Service)> _services = [];
+    private Storm? _storm;
 
-    private ClientRun(ulong seed)
+    private ClientRun(ulong seed, int nodes)
     {
-        _cluster = new(nodes: 3, seed);
+        _cluster = new(nodes, seed);
         _entrance = new(_cluster, Draw(Enum.GetValues<EntranceKind>()));
         _cluster.Servers.HasUsers = true;
         _locks = new(Draw(Enum.GetValues<LockKind>()));
@@ -40,13 +41,18 @@ internal sealed class ClientRun
 
     /// <summary>Runs a seed. The result has only types of .NET, so that a test can get it from a build with a bug.</summary>
     /// <returns>The violated guarantee or null, and a description of the run.</returns>
-    public static (string? Violated, string Report) Execute(ulong seed)
+    public static (string? Violated, string Report) Execute(ulong seed) => Execute(seed, nodes: 3, run => run.Run());
+
+    /// <summary>Does the same with five nodes, many callers, and faults that overlap.</summary>
+    public static (string? Violated, string Report) ExecuteStorm(ulong seed) => Execute(seed, nodes: 5, run => run.RunStorm());
+
+    private static (string? Violated, string Report) Execute(ulong seed, int nodes, Action<ClientRun> script)
     {
-        var run = new ClientRun(seed);
+        var run = new ClientRun(seed, nodes);
         var title = $"seed {seed}, {run._entrance.Kind}";
         try
         {
-            run.Run();
+            script(run);
             return (null, $"{title}: {run._keys.Writes} writes, {run._locks.Taken} locks, {run._leaders.Terms} terms, "
                 + $"trace {run._cluster.TraceHash:x}");
         }
@@ -59,7 +65,7 @@ internal sealed class ClientRun
         }
     }
 
-    private void Run()
+    private void Start()
     {
         _cluster.RunUntilLeader();
         if (Draw([true, false])) _users.Enable();
@@ -67,6 +73,28 @@ internal sealed class ClientRun
         AddService();
         AddService();
         _cluster.RunFor(TimeSpan.FromSeconds(1));
+    }
+
+    private void RunStorm()
+    {
+        _keys.PutsAtOnce = 4 << _cluster.Random.Next(4);
+        _storm = new(_cluster, _entrance, _excuses);
+        Start();
+        foreach (var (program, service) in _services)
+        {
+            program.Run(async _ => _locks.Start(service));
+            program.Run(async _ => new CrowdWorkload(service).Start());
+        }
+
+        _cluster.RunFor(TimeSpan.FromSeconds(2));
+        _storm.Run(_services.ConvertAll(next => next.Program));
+        _cluster.RunFor(s_fault);
+        _services[0].Program.Run(_ => _keys.CheckAllAsync(_services[0].Service));
+    }
+
+    private void Run()
+    {
+        Start();
         var contenders = 1 << _cluster.Random.Next(7);
         var wait = TimeSpan.FromMilliseconds(Draw([0, 0, 5]));
         var alone = Rush(1, wait);
@@ -124,7 +152,7 @@ internal sealed class ClientRun
     private T Draw<T>(IReadOnlyList<T> choices) => choices[_cluster.Random.Next(choices.Count)];
 
     private QuorumClientOptions ReadOptions() =>
-        _entrance.Options with { User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
+        (_storm?.Options ?? _entrance.Options) with { User = _users.Name, Password = _users.Password, ReadAgain = ReadOptions };
 
     private void AddService()
     {

@@ -11,6 +11,7 @@ public sealed class FuzzTests
     public static TheoryData<string> Decoders => [.. AllTargets.List.Select(target => target.Name)];
 
     [Theory]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     [MemberData(nameof(Decoders))]
     public void Inputs_mutated_with_a_fixed_seed_are_decoded_or_rejected(string decoder)

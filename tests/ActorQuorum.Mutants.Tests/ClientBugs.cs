@@ -52,6 +52,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
             new(Leadership, "CreateLinkedTokenSource(held.Lost, stop)", "CreateLinkedTokenSource(stop)")),
         Bug("host's stop waits for the quorum", "HostsStopInTime", 17,
             new(Leadership, "WaitAsync(store.Leases.LeaveTimeout,", "WaitAsync(TimeSpan.FromMinutes(1),")),
+        Bug("try joins the queue", "FreeLocksAreTaken", 1, new(Locks + "ImmediateJoin.cs", "var race = 0", "var race = MaxRaces")),
         Bug("short wait ends behind a candidate that is leaving", "FreeLocksAreTaken", 6,
             new(Locks + "Candidate.cs", "CreatedAt(all.Key, CreateRevision - 1)", "CreatedAt(all.Key, CreateRevision)")),
         Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 1,

@@ -10,6 +10,7 @@ using ActorQuorum.Proofs.Pressure;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Searches;
 using ActorQuorum.TestKit.Voting;
+using ActorQuorum.Tests.Searches;
 using Xunit.Sdk;
 
 namespace ActorQuorum.Searches;
@@ -30,9 +31,14 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("full", 1, seed => new FullStoreRun(new() { Seed = seed }).Execute()),
         ("clusters", 8, seed => new JournalClustersRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
         ("operators", 48, seed => new JournalOperatorRun(new() { Seed = seed, Duration = s_journalTime }).Execute()),
-        ("client", 20, RunClient),
+        ("client", 20, seed => Require(ClientRun.Execute(seed))),
+        ("storm", 8, seed => Require(ClientRun.ExecuteStorm(seed))),
         ("hosts", 8, RunHosts),
         ("constant", 4, seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
+        ("access", 4, seed => new AccessSearch().Only_permitted_requests_are_served((int)seed)),
+        ("commands", 16, seed => new CommandSearch().Members_agree_and_each_command_does_what_it_says((int)seed)),
+        ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
+        ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
     ];
 
     /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>
@@ -64,9 +70,9 @@ internal sealed record Search(string Kind, string Name, Action Run)
         }
     }
 
-    private static void RunClient(ulong seed)
+    private static void Require((string? Violated, string Report) run)
     {
-        if (ClientRun.Execute(seed) is (not null, var report)) Assert.Fail(report);
+        if (run is (not null, var report)) Assert.Fail(report);
     }
 
     private static void RunHosts(ulong seed)
@@ -77,7 +83,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
 
     /// <summary>Returns the tests that have the trait <c>Kind=search</c>.</summary>
     private static IEnumerable<Search> FindModels() =>
-        from assembly in (string[])["ActorQuorum.Core.Tests", "ActorQuorum.Tests"]
+        from assembly in (string[])["ActorQuorum.Core.Tests", "ActorQuorum.Tests", "ActorQuorum.Fuzz.Tests"]
         from type in Assembly.Load(assembly).GetExportedTypes()
         from method in type.GetMethods()
         where method.CustomAttributes.Any(trait => trait.ConstructorArguments is [{ Value: "Kind" }, { Value: "search" }])

@@ -43,7 +43,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         var snapshot = actor?.Snapshot is { } known && known.SequenceNr >= to ? known : null;
         var step = new IdDelete(_id, place.Record.CreatedAt, to)
         {
-            IsForOwner = true, Writer = actor?.FindBasis(to) is { } basis && basis.SequenceNr == to ? basis.Writer : 0,
+            IsForOwner = true, Writer = await FindWriterAsync(place, to, cancellationToken).AnyContext(),
             NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(place.Part) == true,
         };
         if (snapshot is not null && !step.ChecksSnapshot) await RequireAsync(snapshot, cancellationToken).AnyContext();
@@ -66,6 +66,17 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         if (!isRecorded || !(place.Record.Earlier?.Head <= to)) return;
         var release = new IdRelease(_id, place.Record.CreatedAt) { HasNoEarlierEvents = true };
         await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+    }
+
+    /// <summary>The record keeps the writer of the last deleted event. Without it, a snapshot of an erased life would fit there.</summary>
+    private async Task<int> FindWriterAsync(IdPlace place, long to, CancellationToken cancellationToken)
+    {
+        if (actor?.FindBasis(to) is { Writer: not 0 } basis && basis.SequenceNr == to) return basis.Writer;
+        var reader = new ChainReader(router, isUrgent: false) { ToleratesHoles = true };
+        var writer = 0;
+        await foreach (var page in reader.ReadAsync(place, to, to, cancellationToken).AnyContext())
+            writer = page.Find(next => next.SequenceNr == to)?.Writer ?? writer;
+        return writer;
     }
 
     private async Task DeleteInAsync(JournalPart part, IdDelete step, bool isRecorded, CancellationToken cancellationToken)

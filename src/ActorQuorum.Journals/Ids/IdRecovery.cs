@@ -90,7 +90,7 @@ internal sealed class IdRecovery
         if (record.Head < record.ImportedTo) throw RecordErrors.Importing(record);
         var lacksSnapshot = record.NeedsSnapshot && _actor.HasSoughtSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo;
         if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
-            throw RecordErrors.MissingSnapshot(record.DeletedTo);
+            throw RecordErrors.MissingSnapshot(record.DeletedTo, _place.View.Map is null ? null : _place.View.GetOwner(_place.Id).Name);
         if (snapshot?.Basis is not { } basis) return;
 
         // The program has changed to a new journal, and has kept its snapshots.

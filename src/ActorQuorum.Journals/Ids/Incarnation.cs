@@ -35,7 +35,10 @@ internal sealed class Incarnation(string persistenceId)
     public void OnRecovering(JournalRouter journal, IdRecord record)
     {
         _tip = new(record.Head, record.Writer);
-        _recovered = new(record.Head, Writer: 0);
+
+        // No replay names the writer of a deleted event. A snapshot without that mark would fit any later life of the id.
+        var lastWriter = record.DeletedWriter != 0 ? record.DeletedWriter : record.ImportedTo < record.Head ? record.Writer : 0;
+        _recovered = new(record.Head, record.DeletedTo == record.Head ? lastWriter : 0);
         Journal = journal;
     }
 

@@ -106,7 +106,8 @@ internal sealed class ProjectionProcess
         _crew.Keep(wanted);
         List<SliceRange> taken = [.. _crew.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
         var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
-        var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], Status.OwnProblem?.Text ?? "");
+        var problem = Status.OwnProblem?.Text ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
+        var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem);
         if (free.Count == 0 && folder.Has(claim, lease)) return;
         if (await folder.TryClaimAsync(claim, lease, stop).AnyContext()) free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, lost));
     }

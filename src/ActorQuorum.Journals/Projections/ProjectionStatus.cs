@@ -9,6 +9,8 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, string processId)
 {
+    public const string Starting = "A worker is starting.";
+
     private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(10);
 
     private volatile Reading? _reading;
@@ -33,7 +35,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// <summary>The problem that the other processes and the operator learn from this one.</summary>
     public ProjectionProblem? OwnProblem => Halt
         ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
-        ?? (Lag <= plan.MaxLag ? null : new(IsLate ? "A worker is further behind than MaxLag." : "A worker is catching up."));
+        ?? (Lag <= plan.MaxLag ? null
+            : new ProjectionProblem(IsLate ? "A worker is further behind than MaxLag." : "A worker is catching up."))
+        ?? (crew.Workers.All(worker => worker.KnowsLag) ? null : new ProjectionProblem(Starting));
 
     public ProjectionProblem? Problem => Join(Halt, Gap, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
 
@@ -67,7 +71,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private ProjectionProblem? Unknown =>
         _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
             ? new("Its state is not known, because a cluster or a process has not answered.")
-            : null;
+            : _reading.VacantSince is null ? null : new("Some slices wait for a worker.");
 
     private ProjectionProblem? OfOthers =>
         _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other

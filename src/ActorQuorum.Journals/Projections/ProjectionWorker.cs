@@ -27,6 +27,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     /// <summary>Why the worker has not made progress since it last failed, or null.</summary>
     public ProjectionProblem? Problem { get; private set; }
 
+    /// <summary>False until its first read has shown how far behind it is.</summary>
+    public bool KnowsLag { get; private set; }
+
     public TimeSpan Lag =>
         Volatile.Read(ref _behindSince) is not 0 and var since ? new(Math.Max(0, Scheduler.UtcNow.Ticks - since)) : TimeSpan.Zero;
 
@@ -114,6 +117,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     {
         Volatile.Write(ref _behindSince, 0);
         _hasCaughtUp = true;
+        KnowsLag = true;
         Problem = null;
     }
 
@@ -124,6 +128,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             stop.ThrowIfCancellationRequested();
             var next = events.GetRange(done, Math.Min(_batches.Size, events.Count - done));
             Volatile.Write(ref _behindSince, Math.Clamp(next[0].Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
+            KnowsLag = true;
             _batch = next.FindAll(found => !offsets.HasHandled(found) && !IsSkipped(found));
             var positions = offsets.Advance(next[^1].Position ?? JournalPosition.After(next[^1].Offset));
             if (!await _batches.TryRunAsync(_batch, offsets, positions, abort).AnyContext()) continue;

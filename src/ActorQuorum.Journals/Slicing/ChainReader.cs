@@ -122,7 +122,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         return !latest.IsErasing && wanted.IsIn(latest) != false;
     }
 
-    /// <summary>Unlike <see cref="HasAsync"/>, it needs a proof. A tool deletes events without leaving the mark of the last one.</summary>
+    /// <summary>Unlike <see cref="HasAsync"/>, it needs a proof. Version 0.11 can delete events without leaving their last mark.</summary>
     public async Task<bool> ConfirmsAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
     {
         var stored = place.Record;

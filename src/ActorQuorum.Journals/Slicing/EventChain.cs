@@ -50,7 +50,9 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
             {
                 // Each later cluster that has owned the id could have had the replacement.
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
-                var problem = hasArrived ? ClusterErrors.LostReplacement(suspects, part) : RecordErrors.MissingSnapshot(record.DeletedTo);
+                var problem = hasArrived
+                    ? ClusterErrors.LostReplacement(suspects, part)
+                    : RecordErrors.MissingSnapshot(record.DeletedTo, place.View.GetOwner(place.Id).Name);
                 chain = new(chain.Stretches, record.DeletedTo, problem) { UnmovedRecord = hasArrived ? null : record };
             }
         }

@@ -95,8 +95,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {
-            var isExplained = e.Message.Contains($"'{Name}'", StringComparison.Ordinal)
-                || e.Message.Contains("A restore may have lost it", StringComparison.Ordinal);
+            var isExplained = e.Message.Contains($"'{Name}'", StringComparison.Ordinal);
             Require(isExplained, "RestoresAreNamed", $"{Name} is restored: {e.Message}");
         }
     }

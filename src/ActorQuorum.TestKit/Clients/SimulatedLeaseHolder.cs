@@ -66,11 +66,13 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private void Renew()
     {
         var sentAt = Cluster.Now;
-        Send(node => Cluster.KeepAlive(node, _id, TimeoutSeconds), renewed =>
+        Action? checkMajority = null;
+        Send(KeepAlive, renewed =>
         {
             if (renewed.Result is { IsSuccess: true } result)
             {
                 Cluster.Coverage.KeepAlives++;
+                checkMajority!();
                 _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
                 Continue();
             }
@@ -88,6 +90,12 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
                 });
             }
         });
+
+        SimulatedRequest KeepAlive(SimulatedNode node)
+        {
+            checkMajority = Cluster.Invariants.Renewals.Expect(node);
+            return Cluster.KeepAlive(node, _id, TimeoutSeconds);
+        }
     }
 
     /// <summary>Keep-alives continue while a revoke is slow. The leader must not confirm one between the commit and the applying.</summary>

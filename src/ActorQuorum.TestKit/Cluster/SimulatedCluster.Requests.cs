@@ -1,4 +1,5 @@
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Invariants;
 
@@ -85,11 +86,13 @@ public sealed partial class SimulatedCluster
         // Everything that any node has applied is committed, so every later linearizable response must reflect it. A solo node
         // has its own revisions.
         var latest = node.OriginalNode is null ? LatestRevision : node.IsRunning ? node.Revision : 0;
+        Request? sent = null;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0)
         {
             IsWrite = kind == RequestKind.Command,
             SlowReads = SlowReads,
-            Submit = reply => node.Actors!.Submit(new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), reply)),
+            Submit = reply => node.Actors!.Submit(sent = new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), reply)),
+            Withdraw = () => node.Actors!.Cancel(sent!),
         };
         _requests.Add(request);
         if (node.IsRunning) request.Submit(request.ReplyTo);

@@ -35,6 +35,8 @@ public sealed class SimulatedRequest
     /// <summary>Sends the request to its node.</summary>
     internal Action<IReplyTo> Submit { get; init; } = static _ => { };
 
+    internal Action? Withdraw { get; init; }
+
     internal Action? Completed { get; set; }
 
     /// <summary>Whether the request has completed with a response or an error. It fails if the node stops first.</summary>
@@ -61,6 +63,15 @@ public sealed class SimulatedRequest
             Fail(QuorumError.OutcomeUnknown, $"{_node.Name} is gone");
     }
 
+    /// <summary>Gives the request up, as a caller does whose token is cancelled.</summary>
+    internal void Cancel()
+    {
+        FailIfDisconnected();
+        if (IsEnded) return;
+        Withdraw?.Invoke();
+        Fail(QuorumError.OutcomeUnknown, "the caller has given up");
+    }
+
     private void Answer(CommandResult result)
     {
         // A client that has timed out ignores the answer.
@@ -72,7 +83,8 @@ public sealed class SimulatedRequest
         {
             throw new GuaranteeViolationException(
                 "AnswerIsFresh",
-                $"{_node.Name} answers at revision {result.Revision}, but revision {_minRevision} was applied before the request");
+                $"{_node.Name} answers at revision {result.Revision}, but revision {_minRevision} was applied before the request"
+                + (IsWrite ? ", a write" : "") + (result.IsSuccess ? "" : $": {result.Error}"));
         }
 
         if (IsWrite && result.Revision > _receiver!.View.State.View.Revision)

@@ -41,6 +41,9 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public long UsedBytes => (_hasLinks ? _names.Values.Distinct() : _names.Values).Sum(content => (long)content.Length);
 
+    /// <summary>Gets the description of each call that changes the disk. If it returns true, the power fails before that call.</summary>
+    public Func<string, bool>? LosesPowerAt { get; set; }
+
     /// <summary>Called with the path of a file when a write to it finds the disk full.</summary>
     public Action<string>? Overflowed { get; set; }
 
@@ -69,7 +72,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public void FailNextFlush(string suffix = "") => _failingSuffix = suffix;
 
     /// <summary>Cancels the faults that have not happened yet.</summary>
-    public void CancelFaults() => (_failingSuffix, _writableBytes, _stepsLeft) = (null, long.MaxValue, int.MaxValue);
+    public void CancelFaults() => (_failingSuffix, _writableBytes, _stepsLeft, LosesPowerAt) = (null, long.MaxValue, int.MaxValue, null);
 
     public void FailWritesAfter(long bytes) => _writableBytes = bytes;
 
@@ -262,6 +265,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private void Step(string operation)
     {
         Steps++;
+        if (_stepsLeft > 0 && LosesPowerAt?.Invoke(operation) == true)
+            _stepsLeft = 0;
         if (_stepsLeft == 0)
             throw new IOException($"The power is off: cannot {operation}.");
         if (_stepsLeft != int.MaxValue)

@@ -80,6 +80,9 @@ public sealed record SimulationOptions
     /// <summary>Whether half of the programs do not notice that their connection is cut, so that their requests time out.</summary>
     internal bool SilentCuts { get; init; }
 
+    /// <summary>Whether the seed draws thresholds, cuts the power at disk calls, and repeats and cancels the puts of bursts.</summary>
+    internal bool IsHarsh { get; init; }
+
     /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
 

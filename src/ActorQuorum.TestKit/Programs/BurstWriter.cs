@@ -1,4 +1,7 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Core;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;
 
@@ -6,9 +9,9 @@ namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
 /// Sends several puts to one node at the same moment, so that they share an entry. Each must be applied at most once, and at the revision
-/// that its answer names.
+/// that its answer names. One that "had no effect" must never be applied.
 /// </summary>
-internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed) : IWorkload
+internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed, bool isHarsh) : IWorkload
 {
     private const string Guarantee = "BatchedPutsHappenOnce";
 
@@ -16,10 +19,13 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
     private const string Prefix = "puts/";
     private const int Keys = 3;
     private const int MaxPuts = 6;
+    private const int OpenPuts = 50;
+    private const int DelayDoublings = 12;
 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(300);
 
-    private readonly List<SimulatedRequest> _puts = [];
+    /// <summary>The attempts of each put.</summary>
+    private readonly List<List<SimulatedRequest>> _puts = [];
     private bool _isStopped;
 
     public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, s_maxPause), () =>
@@ -27,28 +33,62 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         if (_isStopped) return;
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
 
-        // The value is the put's position in the list.
-        for (var left = 2 + random.Below(MaxPuts - 1); left > 0 && node.IsRunning; left--)
-            _puts.Add(cluster.Put(node, $"{Prefix}{random.Below(Keys)}", $"{_puts.Count}"));
+        for (var left = 2 + random.Below(MaxPuts - 1); left > 0 && node.IsRunning; left--) Put(node);
+        if (isHarsh) Read(node);
         Start();
     });
 
     public void Finish(double withinSeconds)
     {
         _isStopped = true;
-        cluster.RunUntil(() => _puts.TrueForAll(put => put.IsEnded), "every put of a burst has ended", withinSeconds);
+        cluster.RunUntil(() => _puts.SelectMany(put => put).All(next => next.IsEnded), "every put of a burst has ended", withinSeconds);
         var revisions = committed.All.Where(change => change.Key.StartsWith(Prefix, StringComparison.Ordinal))
             .ToLookup(change => change.Value, change => change.Revision);
         foreach (var (number, put) in _puts.Index()) Check(number, put, [.. revisions[$"{number}"]]);
     }
 
-    private static void Check(int number, SimulatedRequest put, long[] revisions)
+    private void Put(SimulatedNode node)
     {
-        var isRight = put.Result is { IsSuccess: true } result ? revisions is [var only] && only == result.Revision
-            : put.Error == QuorumError.OutcomeUnknown ? revisions.Length <= 1
-            : revisions.Length == 0;
-        if (isRight) return;
-        var answer = put.Result?.ToString() ?? put.Error.ToString();
+        var key = $"{Prefix}{random.Below(Keys)}";
+
+        // The value is the put's position in the list.
+        var value = $"{_puts.Count}";
+        List<SimulatedRequest> attempts = [];
+        _puts.Add(attempts);
+        if (!isHarsh || node.Level < FeatureLevel.WriteSessions || random.Below(2) == 0)
+        {
+            attempts.Add(cluster.Put(node, key, value, isHarsh && random.Below(4) == 0 ? DrawDelay().TotalSeconds : 5));
+            if (isHarsh && random.Below(4) == 0) cluster.Simulation.After(DrawDelay(), attempts[0].Cancel);
+            return;
+        }
+
+        var number = new WriteNumber(Session: long.MaxValue, _puts.Count, Floor: Math.Max(0, _puts.Count - OpenPuts), node.AppliedIndex);
+        var command = WriteEnvelope.AddNumber(StoredText.Put(key, value).Span, number);
+        Send(node);
+        if (random.Below(2) == 0) Send(node);
+        else cluster.Simulation.After(DrawDelay(), () => Send(cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]));
+
+        // A repeated write gets its first answer, which is not fresh.
+        void Send(SimulatedNode to)
+        {
+            if (!_isStopped && to.IsRunning) attempts.Add(cluster.Send(to, RequestKind.Command, Consistency.Serializable, command));
+        }
+    }
+
+    /// <summary>Reads of one moment share a request. Each checks by itself that its answer is fresh.</summary>
+    private void Read(SimulatedNode node)
+    {
+        for (var left = random.Below(Keys); left > 0; left--) cluster.Get(node, $"{Prefix}{left}");
+    }
+
+    private TimeSpan DrawDelay() => random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings)));
+
+    private static void Check(int number, List<SimulatedRequest> attempts, long[] revisions)
+    {
+        var answered = attempts.Where(put => put.Result is { IsSuccess: true }).Select(put => put.Result!.Revision).Distinct().ToList();
+        var isInDoubt = answered.Count == 0 && attempts.Exists(put => put.Error == QuorumError.OutcomeUnknown);
+        if (revisions.Length <= 1 && (isInDoubt || answered.SequenceEqual(revisions))) return;
+        var answer = string.Join(" and ", attempts.Select(put => put.Result?.ToString() ?? $"{put.Error}: {put.Message}"));
         throw new GuaranteeViolationException(
             Guarantee, $"the put {number} has the revisions [{string.Join(", ", revisions)}], but its answer is {answer}");
     }

@@ -49,4 +49,13 @@ public sealed record LimitOptions
 
     /// <summary>How long an idempotency key is kept. Only the simulator shortens it.</summary>
     internal TimeSpan IdempotencyKeyTime { get; init; } = TimeSpan.FromHours(1);
+
+    /// <summary>With this many leases, a round for each regular renewal would keep the members busy. The simulator lowers it.</summary>
+    internal int ManyLeases { get; init; } = 1000;
+
+    /// <summary>Beyond this, the cost of a round is small beside that of its commands. The simulator lowers it.</summary>
+    internal int RoundCommands { get; init; } = 1024;
+
+    /// <summary>A limit for the puts of a batch, below that of the format. Only the simulator sets one.</summary>
+    internal int BatchPuts { get; init; } = int.MaxValue;
 }

@@ -7,6 +7,7 @@ using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
@@ -46,7 +47,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         cluster.RunFor(TimeSpan.FromSeconds(3));
         cluster.Run(async program =>
         {
-            var journal = Open(program);
+            var journal = Open(program.Store);
             var items = await ListAsync(new JournalExport(journal.Router, journal).ReadIdAsync(id, default));
             var bytes = items.OfType<ExportedEvent>().Last().Event.Payload.Bytes;
             bytes[Array.LastIndexOf(bytes, (byte)'?')] = (byte)'!';
@@ -59,7 +60,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
     {
         await application.UseAsync(program, Account.Meter, "a");
         var saving = SaveAsync();
-        for (var journal = Open(program); !saving.IsCompleted;)
+        for (var journal = Open(program.Store); !saving.IsCompleted;)
         {
             var items = await ListAsync(new JournalExport(journal.Router, journal).ReadAllAsync(default));
             items.ShouldContain(item => item is ExportedSnapshot && item.PersistenceId == Account.Meter);
@@ -81,9 +82,9 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
         return items;
     }
 
-    private SlicedSnapshots Open(ProgramContext program)
+    private SlicedSnapshots Open(QuorumStore store)
     {
-        var links = new ClusterLinks(new Dictionary<string, QuorumStore> { [JournalMap.FirstName] = program.Store }, _ => program.Store);
+        var links = new ClusterLinks(new Dictionary<string, QuorumStore> { [JournalMap.FirstName] = store }, _ => store);
         var router = new JournalRouter(links, new(application.Name));
         return new(router, chunkBytes: 1024, _ => router);
     }
@@ -91,7 +92,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
     /// <summary>Deleted events cannot be read again, so such a view is filled from the actors.</summary>
     private void Decide(Dictionary<string, string> states) => application.Hosts[0].Run(async program =>
     {
-        var admin = new ProjectionAdmin(Open(program).Router);
+        var admin = new ProjectionAdmin(Open(program.Services.GetRequiredService<QuorumStore>()).Router);
         await admin.StopAsync(Application.Projection, default);
         while (await admin.ReadAsync(Application.Projection, default) is [{ IsIdle: false }])
             await Task.Delay(TimeSpan.FromMilliseconds(200), program.Time);

@@ -6,8 +6,6 @@ namespace ActorQuorum.ClientSimulation.Workloads;
 /// <summary>Services that write new keys, read them back, watch them, and keep a copy.</summary>
 internal sealed class KeyWorkload
 {
-    private const int PutsAtOnce = 3;
-
     private static readonly TimeSpan s_deadline = TimeSpan.FromSeconds(10.1);
 
     /// <summary>A copy that calls itself current lacks no change that is older than this.</summary>
@@ -24,10 +22,25 @@ internal sealed class KeyWorkload
 
     public int Writes => _acknowledged.Count;
 
+    public int PutsAtOnce { get; set; } = 3;
+
     public void Start(Service service)
     {
         service.Start(WriteAsync);
         service.Start(FollowAsync);
+    }
+
+    /// <summary>A write that "had no effect" must not have arrived later.</summary>
+    public async Task CheckAllAsync(Service service)
+    {
+        var missing = _acknowledged.Select(write => write.Revision).ToHashSet();
+        await foreach (var entry in service.Store.ReadAllAsync(Keys))
+        {
+            service.Check(entry.Version == 1 && !_refused.Contains($"{entry.Key}"), "WritesHappenOnce", $"{entry.Key} was stored wrongly");
+            missing.Remove(entry.ModRevision);
+        }
+
+        service.Check(missing.Count == 0, "WritesHappenOnce", $"the revisions {string.Join(' ', missing)} are lost");
     }
 
     /// <summary>Makes a call, checks its duration, and returns its error.</summary>

@@ -72,11 +72,13 @@ internal sealed class CoreCluster
         new(new(term, MemberId.None, true, View(members)), Logs.Of(logTerms));
 
     public CoreNode Replace(
-        CoreNode old, DurableState durable, ulong incarnation, IReadOnlyList<Entry>? content = null, bool isJoining = false)
+        CoreNode old, DurableState durable, ulong incarnation, IReadOnlyList<Entry>? content = null, bool isJoining = false,
+        bool isCopy = false)
     {
         old.IsUp = false;
         var number = (int)old.Id.Value;
         var options = CreateOptions(number, incarnation);
+        if (isCopy) options = options with { IsCopy = true };
         return _nodes[number - 1] = new(this, options with { IsJoining = options.IsJoining || isJoining }, durable, content ?? []);
     }
 

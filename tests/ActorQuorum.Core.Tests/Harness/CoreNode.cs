@@ -220,8 +220,8 @@ internal sealed class CoreNode
     public DurableState Durable => new(State, [.. Entries]) { Base = Base, Snapshot = Snapshot };
 
     /// <summary>Restarts the process with the durable state.</summary>
-    public CoreNode Restart() => _cluster.Replace(
-        this, Durable, Options.Incarnation, [.. Applied.Take((int)Snapshot.Index)], isJoining: Options.IsJoining);
+    public CoreNode Restart(bool isCopy = false) => _cluster.Replace(
+        this, Durable, Options.Incarnation, [.. Applied.Take((int)Snapshot.Index)], Options.IsJoining, isCopy);
 
     /// <summary>Restarts the process from its durable state as a single-node cluster.</summary>
     public CoreNode MakeSolo() => _cluster.Replace(

@@ -34,6 +34,8 @@ internal sealed class JournalRig : IStoreGateway
     /// <summary>Runs before each read, with its encoded request.</summary>
     public Func<ReadOnlyMemory<byte>, Task> BeforeRead { get; set; } = _ => Task.CompletedTask;
 
+    public List<ReadOnlyMemory<byte>> Log { get; } = [];
+
     public QuorumStore Store => new(this);
 
     public JournalQueries Queries => new(Store, TestEvents.Keys, isLive: false);
@@ -63,7 +65,8 @@ internal sealed class JournalRig : IStoreGateway
         if (!KnowsStrictAppends && command.Span[1] == (byte)CommandKind.ChangeJournal) return Task.FromResult(Refusal.UnknownCommand.At(0));
         if (!KnowsStrictAppends && CommandSet.Current.GetLevel(command) > FeatureLevel.Appends)
             return Task.FromResult(Refusal.MalformedMessage.At(0));
-        return Task.FromResult(Disk.Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command)!);
+        Log.Add(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, ClusterId, Now) : command);
+        return Task.FromResult(Disk.Apply(Log[^1])!);
     }
 
     public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)

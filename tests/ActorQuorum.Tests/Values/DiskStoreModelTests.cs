@@ -105,6 +105,7 @@ public sealed class DiskStoreModelTests
     }
 
     [Theory]
+    [Trait("Kind", "search")]
     [InlineData(0, 100, 16, 600)]
     [InlineData(0, 8, 16, 600)]
     [InlineData(4000, 600, 100, 4000)]

@@ -37,6 +37,7 @@ internal sealed class InvariantSet
     {
         _simulation = simulation;
         Committed = new(nodes, history ?? []);
+        Renewals = new(nodes, simulation);
         Writes = new(Committed, Coverage);
         _repairs = new(nodes, Coverage);
         _perStep =
@@ -60,6 +61,8 @@ internal sealed class InvariantSet
     }
 
     public CommittedIsDurable Committed { get; }
+
+    public RenewalsReachAMajority Renewals { get; }
 
     public AppliedOnce Writes { get; }
 
@@ -117,6 +120,7 @@ internal sealed class InvariantSet
     public void Sent(SimulatedNode node, PeerMessage message)
     {
         _requestNumbers.Sent(node, message);
+        Renewals.OnSent(node);
         if (message is SnapshotChunk { Offset: 0 } && node.Snapshot?.References is not null) Coverage.Values.ExpandedTransfers++;
         if (message is not Consensus(var raft)) return;
         foreach (var invariant in _all) invariant.Sent(node, raft);

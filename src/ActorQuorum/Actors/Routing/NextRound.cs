@@ -17,8 +17,7 @@ namespace ActorQuorum.Actors.Routing;
 /// <param name="route">Routes a pending request.</param>
 internal sealed class NextRound(ActorHost context, Replica node, PendingRequests pending, Action<Request> route)
 {
-    /// <summary>Beyond these limits, the cost of a round is small beside that of its commands.</summary>
-    private const int MaxCommands = 1024;
+    /// <summary>Beyond this size, the cost of a round is small beside that of its commands.</summary>
     private const int MaxBytes = 128 << 10;
 
     /// <summary>
@@ -28,6 +27,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     public const int OverlapCommands = 24;
 
     private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, node.Options.Limits.RequestSizeBytes);
+    private readonly int _maxBatchPuts = Math.Min(PutBatch.MaxPuts, node.Options.Limits.BatchPuts);
     private readonly Round _proposed = new();
     private readonly List<Request> _commands = [];
     private readonly List<Request> _puts = [];
@@ -44,7 +44,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
         command.Deadline = context.Now + command.Timeout;
         _commands.Add(command);
         _sizeBytes += command.Payload.Length;
-        if (_commands.Count >= MaxCommands || _sizeBytes >= MaxBytes) Release();
+        if (_commands.Count >= node.Options.Limits.RoundCommands || _sizeBytes >= MaxBytes) Release();
     }
 
     public void OnProposed(long requestId) => _lastProposedId = requestId;
@@ -115,7 +115,7 @@ internal sealed class NextRound(ActorHost context, Replica node, PendingRequests
     private void AddPut(Request put)
     {
         var sizeBytes = PutBatch.Measure(put.Payload);
-        var isFull = _puts.Count == PutBatch.MaxPuts || _putBytes + sizeBytes > _maxBatchBytes;
+        var isFull = _puts.Count == _maxBatchPuts || _putBytes + sizeBytes > _maxBatchBytes;
         if (isFull || (_puts.Count > 0 && put.Timeout != _puts[0].Timeout)) SendPuts();
         _puts.Add(put);
         _putBytes += sizeBytes;

@@ -22,9 +22,6 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
     /// <summary>The maximum number of expiry commands per tick. This allows ten times etcd's rate of lease expirations.</summary>
     private const int ExpiriesPerTick = 10;
 
-    /// <summary>With this many leases, a round for each regular renewal would keep the members busy.</summary>
-    private const int ManyLeases = 1000;
-
     private static readonly Hold s_waitForLog = new(QuorumError.NoLeader, Reason: null, CanWait: true);
 
     private readonly LeaseClock _leases = new();
@@ -79,7 +76,8 @@ internal sealed class LeaseKeeper(DutyContext context, Func<bool> hasRoom, Write
         if (request.Kind != RequestKind.Lease) return null;
         if (!KeepsLeases) return s_waitForLog;
         if (ReadId(request, out var kind) is not { } id) return null;
-        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= ManyLeases && _leases.IsRenewalRegular(id, context.Now);
+        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Node.Options.Limits.ManyLeases
+            && _leases.IsRenewalRegular(id, context.Now);
         return RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded ? s_waitForLog : null;
     }
 

@@ -1,0 +1,77 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Proofs.JournalOperators;
+using ActorQuorum.Tests.Journals.Slicing;
+
+namespace ActorQuorum.Tests.Searches;
+
+/// <summary>Compares the journal's queries, and what its tools report, with the model. Each event has its own timestamp.</summary>
+internal sealed class JournalReaders(Random random, PluginProcess program, IdModel[] ids)
+{
+    private readonly SlicedQueries _queries = new(program.Journal, IsLive: false) { PageEvents = random.Pick(1, 50) };
+
+    /// <param name="areInOrder">Whether the events were stored in the order of their timestamps. An import ends that.</param>
+    public async Task CheckIndexAsync(bool areInOrder)
+    {
+        var tag = random.Pick(null, "t", "ü");
+        var slices = random.OneIn(2) ? SliceRange.All : SliceRange.ForWorker(random.Next(2), 2);
+        var queries = _queries with { Slices = slices };
+        var own = Array.FindAll(ids, id => slices.Contains(SliceRange.GetSlice(id.Name)));
+        var times = own.SelectMany(id => id.Stored).Where(HasTag).Select(next => next.Timestamp).Order().ToList();
+        var all = await ListAsync(queries.ByTagAsync(tag, JournalPosition.Start));
+        GetTimes(all).ShouldBe(times);
+        foreach (var id in own)
+            Describe(all.Where(found => found.PersistenceId == id.Name)).ShouldBe(IdModel.Describe(id.Stored.Where(HasTag)));
+        (await ListAsync(queries.PersistenceIdsAsync()))
+            .ShouldBe(own.Where(id => id.Events.Count > 0).Select(id => id.Name), ignoreOrder: true);
+        if (all.Count == 0) return;
+
+        var passed = random.Next(all.Count);
+        GetTimes(await ListAsync(queries.ByTagAsync(tag, JournalPosition.Parse(all[passed].OffsetText)!)))
+            .ShouldBe(GetTimes(all[(passed + 1)..]));
+        if (!areInOrder) return;
+        var count = 1 + random.Next(random.Pick(3, all.Count + 2));
+        GetTimes(await ListAsync(queries.FromEndAsync(tag, count))).ShouldBe(times.TakeLast(count));
+        GetTimes(await ListAsync(queries.FromTimeAsync(tag, times[passed]))).ShouldBe(times.Skip(passed));
+
+        bool HasTag(StoredEvent next) => tag is null || next.Tags.Contains(tag);
+    }
+
+    public async Task CheckIdAsync(IdModel id)
+    {
+        var from = random.Next(id.Events.Count + 2);
+        var to = random.Pick(random.Next(id.Events.Count + 2), long.MaxValue);
+        Describe(await ListAsync(_queries.ByPersistenceIdAsync(id.Name, from, to)))
+            .ShouldBe(IdModel.Describe(id.Stored.Where(next => next.SequenceNr >= from && next.SequenceNr <= to)));
+
+        var browser = new SlicedBrowser(program.Journal);
+        (await browser.SummarizeAsync(id.Name)).Highest.ShouldBe(id.Events.Count);
+        (await browser.MeasureAsync('e', KeyName.Of(id.Name))).Count.ShouldBe(id.Stored.Count());
+        (await new SlicedBrowser(program.Snapshots.Router).MeasureAsync('s', default)).Count
+            .ShouldBe(ids.Sum(next => next.Snapshots.Count));
+
+        // The error for an unreadable event names this offset.
+        var all = await ListAsync(_queries.ByTagAsync(null, JournalPosition.Start));
+        if (all.Find(found => found.PersistenceId == id.Name && found.Event.SequenceNr >= from) is not { Event: not null } wanted) return;
+        var recovery = await IdRecovery.BeginAsync(program.Journal, new(id.Name), default);
+        (await recovery.FindOffsetAsync(wanted.Event.SequenceNr))
+            .ShouldBeOneOf(wanted.Offset, wanted.Position is null ? wanted.Offset : null);
+    }
+
+    public async Task CheckClustersAsync(int count)
+    {
+        var clusters = await JournalSurvey.RunAsync(program.Journal, Timeout.InfiniteTimeSpan, default);
+        (clusters.Count(next => next.Problem is null), clusters.Sum(next => next.Slices)).ShouldBe((count, SliceRange.Count));
+        if (count == 1) return;
+        (await JournalBrowser.ListJournalsAsync(new(program.Journal.Current!.Parts[0].Other)).ToListAsync())
+            .ShouldBe(program.Routers.Select(router => router.Keys.Prefix), ignoreOrder: true);
+    }
+
+    private static ValueTask<List<T>> ListAsync<T>(IAsyncEnumerable<IEnumerable<T>> pages) => pages.SelectMany(page => page).ToListAsync();
+
+    private static List<long> GetTimes(List<FoundEvent> events) => [.. events.Select(found => found.Event.Timestamp).Order()];
+
+    private static string Describe(IEnumerable<FoundEvent> events) => IdModel.Describe(events.Select(found => found.Event));
+}

@@ -1,0 +1,74 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.StateMachine;
+using ActorQuorum.Tests.Values;
+
+namespace ActorQuorum.Tests.Searches;
+
+/// <summary>Two members with the same log. One has its keys in memory. The other has them in files, and restarts at random.</summary>
+internal sealed class StorePair
+{
+    private readonly Random _random;
+
+    public StorePair(Random random)
+    {
+        _random = random;
+        Disk = IndexRig.Create(memoryBytes: random.Pick(100, 2000, 1 << 20), segmentBytes: random.Pick(600, 16_000));
+        Memory.RaiseLevel(1, FeatureLevel.Current);
+    }
+
+    public KeyValueStore Memory { get; private set; } = new();
+
+    public ValueRig Disk { get; }
+
+    /// <summary>Both must give the same answer, and a refused command must change no key.</summary>
+    public CommandResult Apply(ReadOnlyMemory<byte> command)
+    {
+        var before = (Memory.Revision, Memory.Index.Live);
+        var result = Compare(Disk.Apply(command)!, Memory.Apply(Disk.Index, command), command);
+        if (!result.IsSuccess) (Memory.Revision, Memory.Index.Live).ShouldBe(before, result.Error);
+        Memory.Announce();
+        return result;
+    }
+
+    public CommandResult Query(ReadOnlyMemory<byte> query) => Compare(Disk.Store.View.Query(query), Memory.View.Query(query), query);
+
+    /// <summary>Any client can send these bytes. An exception would stop all members.</summary>
+    public void SendGarbled(ReadOnlyMemory<byte> command)
+    {
+        var garbled = _random.Garble(command.Span, kept: _random.OneIn(20) ? 0 : Command.PrefixBytes);
+        try
+        {
+            Query(garbled);
+            if (RequestCost.NeedsEstimate(garbled)) Memory.View.RefuseIfExcessive(garbled).ShouldBeNull();
+            CommandGrowth.GetMaxBytes(garbled).ShouldBeGreaterThanOrEqualTo(0);
+            if (Memory.Commands.Validate(garbled, out var processor, isFromMember: true) is null && processor is null) Apply(garbled);
+        }
+        catch (Exception e)
+        {
+            throw new InvalidOperationException($"The command {Convert.ToHexString(garbled)} fails: {e.Message}", e);
+        }
+    }
+
+    /// <summary>Writes, merges or reloads the files, or restores the other member from its snapshot.</summary>
+    public void DoUpkeep()
+    {
+        Disk.Flush();
+        if (_random.OneIn(2)) Disk.Merge(_random.Next(2), 1 + _random.Next(6), steps: _random.Pick(1, int.MaxValue));
+        else if (_random.OneIn(2)) Disk.Restart();
+        else Memory = StoreHelpers.Restore(StateStream.Of(Memory));
+        Memory.Announce();
+        Disk.Digest.ShouldBe(ContentDigest.Compute(Memory.View));
+        Disk.Store.View.Writes.ShouldBe(Memory.View.Writes);
+    }
+
+    private static CommandResult Compare(CommandResult disk, CommandResult memory, ReadOnlyMemory<byte> request)
+    {
+        if ((disk.Error, disk.Revision) == (memory.Error, memory.Revision) && disk.Payload.Span.SequenceEqual(memory.Payload.Span))
+            return memory;
+        throw new InvalidOperationException($"The members answer {disk} and {memory} to {Convert.ToHexString(request.Span)}.");
+    }
+}
