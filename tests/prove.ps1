@@ -5,6 +5,7 @@ Set-Location "$PSScriptRoot/.."
 . "$PSScriptRoot/prove-platforms.ps1"
 
 $aq = 'src/ActorQuorum.Cli/bin/Debug/net10.0/aq.dll'
+$searches = 'tests/ActorQuorum.Searches/bin/Debug/net10.0/ActorQuorum.Searches.dll'
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
@@ -30,6 +31,11 @@ $pressed = $options['aq'] ?? "$runs/native/aq"
 $proofs = [ordered]@{
     bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
     raftbugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--filter', $raftBugs), '(Failed|Passed): +\d+'
+    somebugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--environment', "ACTORQUORUM_BUG_PART=$firstSeed"),
+        '(Failed|Passed): +\d+'
+    reach    = ($searches, 'reach'), '^\w+: [\d.]+ %'
+    changes  = ($searches, 'changes', $firstSeed, 30), '^found: .*'
+    storm    = ($searches, 'storm', $firstSeed, ($options['seeds'] ?? 100)), '^\d+ of \d+ seeds.*'
     sweeps   = ('test', 'ActorQuorum.sln', '--no-build', '--filter', 'Length=long'), '(Failed|Passed): +\d+'
     systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long|Length=medium'),
         '(Failed|Passed|Skipped): +\d+'
@@ -45,7 +51,7 @@ $proofs = [ordered]@{
         '--environment', "ACTORQUORUM_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     etcd     = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'IndexFileCallsTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
-    fresh    = ($aq, 'simulate', '--seeds', "$($now * 1000)..$($now * 1000 + 9)"), $seeds
+    fresh    = ($searches, 'new', ($options['seed'] ?? $now)), '^\d+ of \d+ seeds.*'
     raft     = ($aq, 'simulate', '--seeds', '1..500'), $seeds
     journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
     sick     = ($aq, 'simulate', '--runs', 'sick', '--seeds', '1..300'), '\d+ of \d+ seeds \(\S+\)|\d+ x \w+'
@@ -65,7 +71,7 @@ $proofs = [ordered]@{
 }
 
 $names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
-if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs' }) }
+if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs', 'somebugs' }) }
 foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }
 }

@@ -142,7 +142,7 @@ public sealed class SimulationRun
         StartWatchers(committed);
         if (_options.Snapshots) EnableSnapshotFaults();
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
-        var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults);
+        var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults, _options.UsesAllFaults);
         Faults = nemesis.Faults;
         if (_options.IsHarsh && _allowedFaults.Contains(FaultKind.PowerLoss)) nemesis.CutPowerAtDiskCalls();
         var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;

@@ -10,9 +10,15 @@ namespace ActorQuorum.Mutants.Tests;
 public abstract class KnownBugs(ITestOutputHelper output)
 {
     private const int MaxSeeds = 200;
+    private const int Parts = 8;
     private const int MaxMessageLength = 400;
 
-    private protected static TheoryData<string> GetNames(ImmutableArray<Mutant> bugs) => [.. bugs.Select(bug => bug.Name)];
+    /// <summary>With a number in ACTORQUORUM_BUG_PART, only some bugs of each area run. Consecutive numbers cover all.</summary>
+    private protected static TheoryData<string> GetNames(ImmutableArray<Mutant> bugs)
+    {
+        var parts = int.TryParse(Environment.GetEnvironmentVariable("ACTORQUORUM_BUG_PART"), out var part) ? Parts : 1;
+        return [.. bugs.Where((_, index) => (index - part) % Math.Min(parts, bugs.Length) == 0).Select(bug => bug.Name)];
+    }
 
     private protected Finding AssertDetected(ImmutableArray<Mutant> bugs, string name)
     {

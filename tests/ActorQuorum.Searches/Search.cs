@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using ActorQuorum.AkkaHosting.Tests.Searches;
 using ActorQuorum.ClientSimulation;
 using ActorQuorum.Proofs;
@@ -8,6 +9,7 @@ using ActorQuorum.Proofs.JournalClusters;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Proofs.Pressure;
 using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Searches;
 using ActorQuorum.TestKit.Voting;
 using ActorQuorum.Tests.Searches;
@@ -25,7 +27,8 @@ internal sealed record Search(string Kind, string Name, Action Run)
     /// <summary>Each kind of run, and the number of its seeds in the standard set.</summary>
     public static (string Kind, int Seeds, Action<ulong> Run)[] Runs { get; } =
     [
-        ("faults", 48, seed => new SimulationRun(FullWorkload.For(seed)).Execute()),
+        ("faults", 24, seed => new SimulationRun(FullWorkload.For(seed)).Execute()),
+        ("single", 28, seed => new SimulationRun(FocusOnOneFault(seed)).Execute()),
         ("pressure", 24, seed => new PressureRun(new() { Seed = seed }).Execute()),
         ("sick", 4, seed => new SickMinorityRun(new() { Seed = seed }).Execute()),
         ("full", 1, seed => new FullStoreRun(new() { Seed = seed }).Execute()),
@@ -39,10 +42,16 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("commands", 16, seed => new CommandSearch().Members_agree_and_each_command_does_what_it_says((int)seed)),
         ("damage", 4, seed => new DamageSearch().Damage_is_never_taken_for_data((int)seed)),
         ("journal", 48, seed => new JournalSearch().The_journal_equals_its_model((int)seed).GetAwaiter().GetResult()),
+        ("losses", 6, seed => new JournalLossSearch().Lost_keys_and_wrong_files_give_no_wrong_state((int)seed).GetAwaiter().GetResult()),
     ];
 
     /// <summary>The searches whose reach is measured, and which run on the random changes.</summary>
-    public static List<Search> Standard => [.. FindModels(), .. Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds))];
+    /// <remarks>The variable SEARCH_NAMES can have a pattern, to see what some searches do alone.</remarks>
+    public static List<Search> Standard =>
+    [
+        .. FindModels().Concat(Runs.SelectMany(runs => ForSeeds(runs.Kind, first: 1, runs.Seeds)))
+            .Where(search => Regex.IsMatch(search.Name, Environment.GetEnvironmentVariable("SEARCH_NAMES") ?? "")),
+    ];
 
     public static IEnumerable<Search> ForSeeds(string kind, ulong first, int count) => Enumerable.Range(0, count)
         .Select(number => first + (ulong)number)
@@ -68,6 +77,18 @@ internal sealed record Search(string Kind, string Name, Action Run)
                 report($"{search.Name}: {(error is null ? "passed" : "FAILED")} in {clock.Elapsed.TotalSeconds:0.0} s");
             }
         }
+    }
+
+    /// <summary>Some faults need a healthy cluster, which is rare among all the others. So each kind gets its own seeds.</summary>
+    private static SimulationOptions FocusOnOneFault(ulong seed)
+    {
+        var kind = Nemesis.All[(int)(seed % (ulong)Nemesis.All.Length)];
+        return FullWorkload.For(seed) with
+        {
+            Nodes = 3, Duration = TimeSpan.FromSeconds(12), Faults = [kind], UsesAllFaults = true, Upgrades = false, LargeSnapshots = false,
+            Changes = kind == FaultKind.InterruptedChange,
+            ValueFiles = kind is FaultKind.DamageValues or FaultKind.InterruptedReclaim or FaultKind.PowerLoss ? true : null,
+        };
     }
 
     private static void Require((string? Violated, string Report) run)

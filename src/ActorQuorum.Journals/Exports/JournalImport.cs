@@ -176,8 +176,13 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
                 view => snapshots.ListLightAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
             var isStored = stored.Exists(listed => listed.Manifest.Timestamp == whole.Timestamp);
             if (isStored || !id.Keeps(sequenceNr) || !(id.IsOwn || isConfirmed)) continue;
+
+            // An earlier import of the same length can have had other events.
+            if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } made && made.SequenceNr <= id.Highest
+                && !await _reader.HasAsync(place, made, cancellationToken).AnyContext())
+                continue;
             var fitted = whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
-            if (id.IsEdited && fitted is { } mark) fitted = mark with { Writer = 0 };
+            if (id.IsEdited && !isConfirmed && fitted is { } mark) fitted = mark with { Writer = 0 };
             var manifest = whole with { Basis = fitted, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
             var saver = new SnapshotSaver(snapshots);
             await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();

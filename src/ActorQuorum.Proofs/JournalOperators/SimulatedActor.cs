@@ -36,8 +36,10 @@ internal sealed class SimulatedActor
         var recovery = await IdRecovery.BeginAsync(program.Journal, actor._incarnation, default);
         if (from > recovery.Head) return actor;
         await foreach (var page in recovery.ReplayAsync(from, recovery.Head, default))
-            actor.State = [.. actor.State, .. page.Select(next => BitConverter.ToInt32(next.Payload.Bytes))];
+            actor.State = [.. actor.State, .. page.Select(ReadSerial)];
         return actor;
+
+        static int ReadSerial(StoredEvent next) => next.Damage is { } damage ? throw damage : BitConverter.ToInt32(next.Payload.Bytes);
     }
 
     /// <summary>Stores the events that lead to a state, in one atomic write.</summary>

@@ -26,6 +26,11 @@ public sealed partial class Nemesis
 
     /// <summary>Starts injecting faults. The seed selects a subset of <paramref name="faults"/>.</summary>
     public Nemesis(SimulatedCluster cluster, ulong seed, IReadOnlyCollection<FaultKind> faults)
+        : this(cluster, seed, faults, usesAll: false)
+    {
+    }
+
+    internal Nemesis(SimulatedCluster cluster, ulong seed, IReadOnlyCollection<FaultKind> faults, bool usesAll)
     {
         ArgumentNullException.ThrowIfNull(cluster);
         ArgumentNullException.ThrowIfNull(faults);
@@ -34,7 +39,7 @@ public sealed partial class Nemesis
         _actions = new(cluster, _random, After);
         _weighted =
         [
-            .. faults.Order().Where(_ => _random.Below(2) == 0)
+            .. faults.Order().Where(_ => usesAll || _random.Below(2) == 0)
                 .Select(fault => new WeightedFault(fault, 1 << (int)_random.Below(WeightDoublings))),
         ];
         _totalWeight = _weighted.Sum(fault => fault.Weight);

@@ -83,6 +83,9 @@ public sealed record SimulationOptions
     /// <summary>Whether the seed draws thresholds, cuts the power at disk calls, and repeats and cancels the puts of bursts.</summary>
     internal bool IsHarsh { get; init; }
 
+    /// <summary>Whether all of <see cref="Faults"/> occur, instead of about half.</summary>
+    internal bool UsesAllFaults { get; init; }
+
     /// <summary>Whether some clients hold keys with leases, and others compete for a lock.</summary>
     public bool Leases { get; init; }
 

@@ -12,6 +12,7 @@ public sealed class HostSearchTests
     };
 
     [Fact]
+    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void Whatever_is_healthy_equals_the_truth() => FaultSearch.Run(RunSeed, Options);
 

@@ -1,5 +1,6 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.ClientSimulation.Workloads;
@@ -16,7 +17,7 @@ internal sealed class CrowdWorkload(Service service)
 
     public void Start()
     {
-        foreach (var work in new[] { HoldManyAsync, MeetOtherKeysAsync, RepeatWithKeyAsync, ReplaceLargeAsync })
+        foreach (var work in new[] { HoldManyAsync, MeetOtherKeysAsync, LosePlaceAsync, RepeatWithKeyAsync, ReplaceLargeAsync })
             service.Start(_ => RepeatAsync(work));
     }
 
@@ -75,6 +76,25 @@ internal sealed class CrowdWorkload(Service service)
         service.Check(held is null || !isHeld, "HoldersKeepTheirCount", $"it holds {name} beside another client");
         var isExcused = !wasCalm || service.UndisturbedTime <= TimeSpan.Zero;
         service.Check(held is not null || isHeld || isExcused, "FreeLocksAreTaken", $"it does not get {name}");
+    }
+
+    /// <summary>A waiter whose key is deleted must queue again. Otherwise it would hold a lock that others see as free.</summary>
+    private async Task LosePlaceAsync(string name)
+    {
+        await using var locks = new QuorumLocks(service.Store);
+        var first = await locks.AcquireAsync(name);
+        var waiting = Random.Next(2) == 0 ? locks.AcquireAsync(name) : locks.AcquireReadAsync(name);
+        await service.PauseAsync(1 << Random.Next(8));
+        var queue = (await service.Store.RangeAsync(StoreRange.StartingWith($"{name}/"))).Entries;
+        if (queue.Count < 2) return;
+        var deleted = queue.MaxBy(entry => entry.CreateRevision)!;
+        await service.Store.DeleteAsync(deleted.Key);
+        if (!first.IsHeld) return;
+        service.Check(!waiting.IsCompletedSuccessfully, "HoldersKeepTheirCount", $"{name} has two holders");
+
+        await first.ReleaseAsync();
+        var second = await waiting;
+        service.Check(second.FencingToken > deleted.CreateRevision, "HoldersKeepTheirCount", $"{name} is held with a deleted key");
     }
 
     private async Task RepeatWithKeyAsync(string name)

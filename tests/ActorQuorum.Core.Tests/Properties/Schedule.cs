@@ -78,7 +78,7 @@ internal sealed partial class Schedule
             case < 890: WriteOnly(node); break;
             case < 940: Leader().Propose(++_requestId); break;
             case < 970: Read(node.Role == Role.Leader ? node : Leader()); break;
-            case < 976: node.Restart(isCopy: choice / 16 % 4 == 0); break;
+            case < 976: node.Restart(isCopy: choice / 16 % 4 == 0 && !_changesMembers && CanLoseDisk(node)); break;
             case < 979: Wipe(node); break;
             case < 983: node.Turn(HandOver.Instance); break;
             case < 989: node.Turn(new Unreachable(_cluster.Members[choice / 7 % _cluster.Members.Length])); break;
@@ -155,7 +155,8 @@ internal sealed partial class Schedule
     /// </summary>
     private void Wipe(CoreNode node)
     {
-        if (CanLoseDisk(node)) node.Wipe();
+        // A copy may be old, so beside a lost disk it rightly waits for an operator.
+        if (CanLoseDisk(node) && !_cluster.Nodes.Any(other => other.Core.IsCopy)) node.Wipe();
         else node.Restart();
     }
 

@@ -75,6 +75,9 @@ internal sealed class ProjectCompiler
         foreach (var path in paths)
         {
             var file = Path.GetFileNameWithoutExtension(path);
+
+            // A test's dependency brings this library, whose methods .NET now has too.
+            if (file == "System.Linq.Async") continue;
             var isInRepository = MutantLoadContext.IsRepositoryAssembly(file);
             var isDependency = Layers.TakeWhile(layer => layer != name).Contains(file);
             if (!isInRepository || isDependency) yield return MetadataReference.CreateFromFile(path);
