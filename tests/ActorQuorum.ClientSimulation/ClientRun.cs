@@ -80,15 +80,18 @@ internal sealed class ClientRun
         _keys.PutsAtOnce = 4 << _cluster.Random.Next(4);
         _storm = new(_cluster, _entrance, _excuses);
         Start();
-        foreach (var (program, service) in _services)
+        var crowds = _services.ConvertAll(next => new CrowdWorkload(next.Service));
+        foreach (var ((program, service), crowd) in _services.Zip(crowds))
         {
             program.Run(async _ => _locks.Start(service));
-            program.Run(async _ => new CrowdWorkload(service).Start());
+            program.Run(async _ => crowd.Start());
         }
 
         _cluster.RunFor(TimeSpan.FromSeconds(2));
         _storm.Run(_services.ConvertAll(next => next.Program));
         _cluster.RunFor(s_fault);
+        crowds.ForEach(crowd => crowd.IsEnding = true);
+        _cluster.RunUntil(() => crowds.TrueForAll(crowd => crowd.Running == 0), "all calls have ended", withinSeconds: 30);
         _services[0].Program.Run(_ => _keys.CheckAllAsync(_services[0].Service));
     }
 

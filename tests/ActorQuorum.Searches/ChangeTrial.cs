@@ -60,14 +60,10 @@ internal sealed class ChangeTrial(int seed, int count, TimeSpan timePerChange)
             tried++;
             if (result.Failure is null) continue;
 
-            // An earlier change may have spoilt the process.
-            if ((await process.RunAsync(change: 0, search, s_maxSearch)).Failure is not null)
-            {
-                process.Dispose();
-                if ((await process.RunAsync(change, search, s_startTime + (5 * control.Duration))).Failure is null) continue;
-                process.Dispose();
-            }
-
+            // An earlier change may have spoilt the process, or the machine may have been busy.
+            process.Dispose();
+            if ((await process.RunAsync(change, search, s_startTime + (5 * control.Duration))).Failure is null) continue;
+            process.Dispose();
             Interlocked.Increment(ref _found);
             return $"found by {search.Name}: {result.Failure}";
         }

@@ -10,6 +10,7 @@ var hasPassed = args switch
 {
     ["reach"] => Reach.Measure(),
     ["reach", var path] => Reach.Report(path),
+    _ when !args.Skip(1).All(text => uint.TryParse(text, out _)) || args is [_, _, "0"] => Explain(),
     ["changes", var seed, var seconds] => await new ChangeTrial((int)Parse(seed), Changes, TimeSpan.FromSeconds(Parse(seconds))).RunAsync(),
     ["serve"] => SearchProcess.Serve(),
     ["new", var first] =>
@@ -29,7 +30,7 @@ static bool Run(IEnumerable<Search> searches)
     failures.ForEach(Console.WriteLine);
     if (failures.Count > 0) Console.WriteLine("to replay one: dotnet run --project tests/ActorQuorum.Searches -- KIND SEED");
     Console.WriteLine($"{failures.Count} of {all.Count} seeds violate a guarantee");
-    return failures.Count == 0;
+    return failures.Count == 0 && all.Count > 0;
 }
 
 static bool Explain()

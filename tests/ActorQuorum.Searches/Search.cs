@@ -37,6 +37,7 @@ internal sealed record Search(string Kind, string Name, Action Run)
         ("client", 20, seed => Require(ClientRun.Execute(seed))),
         ("storm", 8, seed => Require(ClientRun.ExecuteStorm(seed))),
         ("hosts", 8, RunHosts),
+        ("decisions", 4, seed => new ProjectionControlTests().Random_decisions_leave_the_view_that_they_promise((int)seed)),
         ("constant", 4, seed => new VotingSimulationRun(new() { Seed = seed }).Execute()),
         ("access", 4, seed => new AccessSearch().Only_permitted_requests_are_served((int)seed)),
         ("commands", 16, seed => new CommandSearch().Members_agree_and_each_command_does_what_it_says((int)seed)),

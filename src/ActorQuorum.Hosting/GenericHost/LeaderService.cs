@@ -152,17 +152,15 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     private async Task StopAsync(T service)
     {
         var stop = service.StopAsync(CancellationToken.None);
-        try
-        {
-            await stop.WaitAsync(s_stopTimeout, _time).ConfigureAwait(false);
-        }
-        catch (TimeoutException) when (!stop.IsCompleted)
+        await stop.WaitAsync(s_stopTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stop.IsCompleted)
         {
             _log.LogWarning(
                 "{Service} is still running {Seconds} s after its cancellation. Another node can start it now. "
                 + "Make it observe its cancellation token",
                 typeof(T).Name, s_stopTimeout.TotalSeconds);
-            await stop.ConfigureAwait(false);
         }
+
+        await stop.ConfigureAwait(false);
     }
 }

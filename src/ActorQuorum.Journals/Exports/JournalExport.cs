@@ -96,6 +96,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         {
             var record = place.Record;
             var isSameLife = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
+
+            // After an erasure, the index can have given the first events from one life, and the last ones from the next.
+            if (isSameLife && progress.FirstWriter != progress.Last.Writer)
+                isSameLife = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
             if ((!isSameLife && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
             if (await HasReturnedAsync(place, chain, progress.First - 1, cancellationToken).AnyContext())
@@ -197,6 +201,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
         public long First { get; private set; }
 
+        public int FirstWriter { get; private set; }
+
         public EventMark Last { get; private set; }
 
         public long Checksum { get; private set; }
@@ -220,6 +226,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public ExportedEvent Add(FoundEvent found)
         {
             var exported = new ExportedEvent(found);
+            if (First == 0) FirstWriter = found.Event.Writer;
             if (First == 0) First = found.Event.SequenceNr;
             Last = new(found.Event.SequenceNr, found.Event.Writer);
             Checksum += exported.Checksum;

@@ -56,6 +56,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             // An owner that cannot record the delete copies this record later, so it must ask only for a snapshot that exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
             var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
+            if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
             var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();
             if (!hasRecord && !await TryNoteAsync(place.View, part, cancellationToken).AnyContext()) continue;
             await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();

@@ -37,15 +37,14 @@ internal sealed class Incarnation(string persistenceId)
         _tip = new(record.Head, record.Writer);
 
         // No replay names the writer of a deleted event. A snapshot without that mark would fit any later life of the id.
-        var lastWriter = record.DeletedWriter != 0 ? record.DeletedWriter : record.ImportedTo < record.Head ? record.Writer : 0;
-        _recovered = new(record.Head, record.DeletedTo == record.Head ? lastWriter : 0);
+        _recovered = new(record.Head, record.DeletedTo == record.Head ? record.DeletedWriter : 0);
         Journal = journal;
     }
 
     /// <summary>The recovery has found out who has written the last event.</summary>
     public void OnReplayed(EventMark last)
     {
-        if (last.SequenceNr == _recovered.SequenceNr) _recovered = last;
+        if (last.SequenceNr == _recovered.SequenceNr && last.Writer != 0) _recovered = last;
     }
 
     /// <summary>Stores a record, unless another writer has followed this actor. Its previous write must have completed.</summary>

@@ -70,7 +70,7 @@ internal sealed class ProjectionProcess
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        var problem = Status.OwnProblem?.Text ?? "";
+        var problem = Status.OwnProblem?.Text is { } text and not ProjectionStatus.Starting ? text : "";
         await _crew.StopAsync().AnyContext();
         await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);

@@ -122,7 +122,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         return !latest.IsErasing && wanted.IsIn(latest) != false;
     }
 
-    /// <summary>Unlike <see cref="HasAsync"/>, it needs a proof. Version 0.11 can delete events without leaving their last mark.</summary>
+    /// <summary>Unlike <see cref="HasAsync"/>, it needs a proof. A delete of version 0.11, or up to a gap, can leave no mark.</summary>
     public async Task<bool> ConfirmsAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
     {
         var stored = place.Record;

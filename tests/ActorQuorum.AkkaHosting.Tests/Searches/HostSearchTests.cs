@@ -12,7 +12,6 @@ public sealed class HostSearchTests
     };
 
     [Fact]
-    [Trait("Kind", "search")]
     [Trait("Length", "long")]
     public void Whatever_is_healthy_equals_the_truth() => FaultSearch.Run(RunSeed, Options);
 

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
-/// <summary>Single cases of a projection and its operator, in virtual time.</summary>
+/// <summary>A projection and its operator, in virtual time.</summary>
 public sealed class ProjectionControlTests
 {
     private const string Name = "view";
@@ -196,6 +196,105 @@ public sealed class ProjectionControlTests
         Read("seen").ShouldBe("1");
         ShouldBe(HealthStatus.Degraded, "not registered.*version 0.12");
     }, level: FeatureLevel.Projections - 1);
+
+    [Theory]
+    [Trait("Length", "medium")]
+    [InlineData(1)]
+    public void Random_decisions_leave_the_view_that_they_promise(int seed) => Run(() =>
+    {
+        var random = new Random(seed);
+        List<int> stored = [];
+        var view = "";
+        var last = 0;
+        var poison = 0;
+        Start(HandleAsync, batchSize: 1 + random.Next(4));
+        for (var step = 0; step < 6; step++)
+        {
+            Action[] episodes = [Pause, Rebuild, Skip, Jump, Lose];
+            episodes[random.Next(episodes.Length)]();
+            view += Add(1 + random.Next(3));
+            _cluster.RunFor(TimeSpan.FromSeconds(3));
+            (Read("seen"), Count('k')).ShouldBe((view, 0));
+            ShouldBe(HealthStatus.Healthy);
+        }
+
+        async Task HandleAsync(ProjectionBatch batch)
+        {
+            if (batch.Events.Any(found => found.SequenceNr == poison) || random.Next(4) == 0) batch.Transaction.WhenPresent("never");
+            await AppendAsync(batch);
+        }
+
+        string Add(int count)
+        {
+            Write(Record("a", last + 1, count));
+            stored.AddRange(Enumerable.Range(last + 1, count));
+            last += count;
+            return string.Concat(stored.TakeLast(count));
+        }
+
+        void DeleteAll()
+        {
+            Delete(last);
+            stored.Clear();
+        }
+
+        void Halt(bool removes = false)
+        {
+            MayBeWorking().ShouldBeTrue();
+            Operate(admin => removes ? admin.RemoveAsync(Name, default) : admin.StopAsync(Name, default));
+            ShouldBe(HealthStatus.Unhealthy);
+            MayBeWorking().ShouldBeFalse();
+        }
+
+        bool MayBeWorking() => _cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking;
+
+        void Pause()
+        {
+            Halt();
+            var added = Add(2);
+            DeleteAll();
+            (Read("seen") ?? "").ShouldBe(view);
+            view += added;
+            Operate(admin => admin.OrderAsync(Name, null, default));
+        }
+
+        void Rebuild()
+        {
+            Halt();
+            _cluster.Run(program => Admin(program).HasDeletedEventsAsync(default)).ShouldBe(stored.Count < last);
+            _cluster.Run(program => program.Store.DeleteAsync("seen"));
+            view = string.Concat(stored);
+            Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
+        }
+
+        void Skip()
+        {
+            poison = last + 1;
+            Add(1);
+            _cluster.RunFor(TimeSpan.FromSeconds(8));
+            ShouldBe(HealthStatus.Degraded, $"event {poison} of");
+            Operate(admin => admin.SkipAsync(Name, "a", poison, default));
+            _cluster.RunFor(TimeSpan.FromSeconds(3));
+            poison = 0;
+        }
+
+        void Jump()
+        {
+            Halt(removes: random.Next(2) == 0);
+            Add(2);
+            Operate(async admin => await admin.OrderAsync(Name, await admin.FindEndAsync(default), default));
+        }
+
+        void Lose()
+        {
+            Halt();
+            Add(600);
+            DeleteAll();
+            Operate(admin => admin.OrderAsync(Name, null, default));
+            ShouldBe(HealthStatus.Unhealthy, "lacks deleted events");
+            Operate(admin => admin.OrderAsync(Name, null, default));
+        }
+    });
 
     private static async Task AppendAsync(ProjectionBatch batch) => batch.Transaction.Put(
         "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");

@@ -13,6 +13,10 @@ internal sealed class CrowdWorkload(Service service)
 
     private int _names;
 
+    public bool IsEnding { get; set; }
+
+    public int Running { get; private set; }
+
     private Random Random => service.Program.Random;
 
     public void Start()
@@ -23,7 +27,8 @@ internal sealed class CrowdWorkload(Service service)
 
     private async Task RepeatAsync(Func<string, Task> work)
     {
-        while (true)
+        Running++;
+        while (!IsEnding)
         {
             await service.PauseAsync(2000);
             try
@@ -35,6 +40,8 @@ internal sealed class CrowdWorkload(Service service)
                 service.Check(service.UndisturbedTime <= Excuses.MaxSearch, "ClientsFindTheQuorum", e.Message);
             }
         }
+
+        Running--;
     }
 
     private async Task HoldManyAsync(string name)
@@ -44,6 +51,7 @@ internal sealed class CrowdWorkload(Service service)
         var held = await Task.WhenAll(Enumerable.Range(0, count).Select(number => locks.AcquireAsync($"{name}/{number}")));
         if (await held[0].ReleaseAsync())
             service.Check(await service.Store.GetAsync(held[0].Key.Memory) is null, "ReleasedLocksAreFree", $"{name} is still held");
+        service.Check(!held[0].IsHeld, "ReleasedLocksAreFree", $"{name} counts as held after its release");
 
         if (Random.Next(2) == 0) await service.Store.DeleteAsync(held[^1].Key.Memory);
         else await service.Store.PutAsync(held[^1].Key.Memory, "");

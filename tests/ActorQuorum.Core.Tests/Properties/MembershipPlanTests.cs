@@ -16,8 +16,10 @@ public sealed class MembershipPlanTests
         var current = CoreCluster.Of(3).Nodes[0].Core.Membership;
         for (var index = 1; index < 3000; index++)
         {
-            MembershipChange.TryDecode(Draw().Encode(), out var change);
-            if (change is null || MembershipPlan.For(current, change, index).Next is not { } next) continue;
+            var change = Draw();
+            if (MembershipPlan.For(current, change, index).Next is not { } next) continue;
+            MembershipChange.TryDecode(change.Encode(), out var sent).ShouldBeTrue();
+            MembershipPlan.For(current, sent!, index).Next!.Members.ShouldBe(next.Members);
 
             // Raft §6: the voters change only through a configuration that has both sets.
             (next.IsJoint ? next.Outgoing : next.Voters).ShouldBe(current.Voters);

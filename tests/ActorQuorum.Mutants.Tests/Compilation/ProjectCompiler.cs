@@ -76,8 +76,8 @@ internal sealed class ProjectCompiler
         {
             var file = Path.GetFileNameWithoutExtension(path);
 
-            // A test's dependency brings this library, whose methods .NET now has too.
-            if (file == "System.Linq.Async") continue;
+            // A test's dependency brings these libraries, whose methods .NET now has too.
+            if (file is "System.Linq.Async" or "LanguageExt.Core") continue;
             var isInRepository = MutantLoadContext.IsRepositoryAssembly(file);
             var isDependency = Layers.TakeWhile(layer => layer != name).Contains(file);
             if (!isInRepository || isDependency) yield return MetadataReference.CreateFromFile(path);

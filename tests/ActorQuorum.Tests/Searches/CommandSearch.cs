@@ -1,6 +1,8 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Index;
@@ -91,8 +93,16 @@ public sealed class CommandSearch
         var expected = Store.Revision + puts.Count;
         var earlier = _repeatable.Select(write => write.Command).Where(PutBatch.CanContain).TakeLast(2).Concat(puts).ToList();
         foreach (var retry in _random.Few(3, () => _random.Pick(earlier))) puts.Insert(_random.Next(puts.Count + 1), retry);
-        Apply(PutBatch.Encode<ReadOnlyMemory<byte>>([.. puts], put => put));
+        var callers = puts.ConvertAll(_ => new Answers());
+        var batch = BatchReply.CreateRequest(
+            [.. puts.Zip(callers, (put, to) => new Request(RequestKind.Command, default, put, default, to))]);
+        var result = Apply(batch.Payload);
         Store.Revision.ShouldBe(expected);
+
+        var isLost = _random.OneIn(5);
+        batch.ReplyTo.Answer(isLost ? Refusal.AnswerLost.At(result.Revision) : result);
+        foreach (var (put, caller) in puts.Zip(callers))
+            caller.ShouldBe([isLost ? $"{QuorumError.OutcomeUnknown}" : $"{Store.Retries.FindEarlierResult(put)!.Revision}"]);
     }
 
     private void Repeat()
@@ -264,5 +274,14 @@ public sealed class CommandSearch
 
             return all;
         }
+    }
+
+    private sealed class Answers : List<string>, IReplyTo
+    {
+        public void Answer(CommandResult result) => Add(result.Error ?? $"{result.Revision}");
+
+        public void AnswerFrom(KeyValueView view) => throw new NotSupportedException();
+
+        public void Fail(QuorumError error, string message) => Add($"{error}");
     }
 }

@@ -97,6 +97,8 @@ public sealed class DamageSearch
         _ = hasIndexFiles ? rig.Flush() : rig.TakeSnapshot();
         var state = Describe(rig.Store);
         var values = ReadValues();
+        rig.Restart();
+        (ReadValues(), Transfer()).ShouldBe((values, state));
         var path = _random.Pick(Array.FindAll(rig.Disk.Paths, next => rig.Disk.Bytes(next).Length > 0));
         var at = _random.Next(rig.Disk.Bytes(path).Length);
         if (_random.OneIn(5)) rig.Disk.Truncate(path, at);

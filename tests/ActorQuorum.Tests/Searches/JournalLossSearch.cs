@@ -24,7 +24,7 @@ public sealed class JournalLossSearch : ActorsRig
     public async Task Lost_keys_and_wrong_files_give_no_wrong_state(int seed)
     {
         var random = new Random(seed);
-        for (var round = 0; round < 40; round++) await new JournalLossSearch { _random = random }.RunAsync();
+        for (var round = 0; round < 80; round++) await new JournalLossSearch { _random = random }.RunAsync();
     }
 
     private static async Task<bool> TryAsync(Func<Task> step)
@@ -38,7 +38,8 @@ public sealed class JournalLossSearch : ActorsRig
     {
         if (_random.OneIn(2)) Keys = [.. Keys, new("snapshots")];
         await LiveAsync();
-        await _random.Pick<Func<Task>>(ImportAsync, ImportAsync, DamageAsync, LoseSnapshotAsync, SaveWithoutEventsAsync)();
+        await _random.Pick<Func<Task>>(
+            ImportAsync, ImportAsync, DamageAsync, LoseSnapshotAsync, SaveWithoutEventsAsync, OvertakeAsync, OvertakeAsync, FollowAsync)();
     }
 
     private async Task LiveAsync()
@@ -78,6 +79,63 @@ public sealed class JournalLossSearch : ActorsRig
             if (isImported && continues) stored = state;
             (await RecoverAsync()).ShouldBe(stored);
         }
+    }
+
+    private async Task BeginLongerLifeAsync()
+    {
+        await Connect().EraseAsync(Id, default);
+        _actor = await PersistAsync([.. Enumerable.Range(0, _actor.State.Length + 1).Select(_ => ++_serial)]);
+    }
+
+    /// <summary>Another life begins between two reads of some work. That work must neither change it, nor mix both.</summary>
+    private async Task OvertakeAsync()
+    {
+        var former = _actor;
+        await former.PersistAsync([.. former.State, ++_serial]);
+        var file = await ExportAsync();
+        var work = _random.Next(4);
+        if (work < 2) await Connect().EraseAsync(Id, default);
+        if (work == 1)
+        {
+            BitConverter.GetBytes(former.State[^1] = ++_serial).CopyTo(file.OfType<ExportedEvent>().Last().Event.Payload.Bytes, 0);
+            (await TryImportAsync(file)).ShouldBeTrue();
+        }
+
+        var readsLeft = _random.Next(work == 1 ? 5 : 12);
+        Rig["first"].BeforeRead = _ => readsLeft-- == 0 ? BeginLongerLifeAsync() : Task.CompletedTask;
+        await TryAsync(work switch
+        {
+            0 => () => TryImportAsync(file),
+            1 => RequireOneLifeAsync,
+            2 => () => former.SnapshotAsync(_random.Next(2)),
+            _ => async () => file = await ExportAsync(),
+        });
+        readsLeft = -1;
+        (await RecoverAsync()).ShouldBe(_actor.State);
+
+        await Connect().EraseAsync(Id, default);
+        if (await TryImportAsync(file) && file.Count > 0) await TryAsync(RequireOneLifeAsync);
+
+        async Task RequireOneLifeAsync() =>
+            string.Join(' ', await RecoverAsync()).ShouldBeOneOf(string.Join(' ', former.State), string.Join(' ', _actor.State));
+    }
+
+    /// <summary>A live query of an id goes on with its next events, but never with those of another life.</summary>
+    private async Task FollowAsync()
+    {
+        await _actor.PersistAsync([.. _actor.State, ++_serial]);
+        var queries = new JournalQueries(Rig["first"].Store, Keys[0], isLive: true);
+        await using var events = queries.ByPersistenceIdAsync(Id, _actor.State.Length, long.MaxValue).SelectMany(page => page)
+            .GetAsyncEnumerator();
+        for (var left = _random.Next(3); await events.MoveNextAsync(); left--)
+        {
+            events.Current.Event.SequenceNr.ShouldBe(_actor.State.Length);
+            if (left == 0) break;
+            await _actor.PersistAsync([.. _actor.State, ++_serial]);
+        }
+
+        await BeginLongerLifeAsync();
+        await Should.ThrowAsync<UnknownOffsetException>(events.MoveNextAsync().AsTask());
     }
 
     /// <summary>Cuts off the value of one key. A query must still mark the place of a damaged event.</summary>

@@ -2,7 +2,9 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Ids;
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Proofs.JournalOperators;
+using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.Tests.Journals.Slicing;
 
 namespace ActorQuorum.Tests.Searches;
@@ -31,6 +33,7 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         var passed = random.Next(all.Count);
         GetTimes(await ListAsync(queries.ByTagAsync(tag, JournalPosition.Parse(all[passed].OffsetText)!)))
             .ShouldBe(GetTimes(all[(passed + 1)..]));
+        await CheckForeignOffsetAsync(queries, all[passed]);
         if (!areInOrder) return;
         var count = 1 + random.Next(random.Pick(3, all.Count + 2));
         GetTimes(await ListAsync(queries.FromEndAsync(tag, count))).ShouldBe(times.TakeLast(count));
@@ -45,6 +48,10 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         var to = random.Pick(random.Next(id.Events.Count + 2), long.MaxValue);
         Describe(await ListAsync(_queries.ByPersistenceIdAsync(id.Name, from, to)))
             .ShouldBe(IdModel.Describe(id.Stored.Where(next => next.SequenceNr >= from && next.SequenceNr <= to)));
+
+        var criteria = SnapshotCriteria.All with { MaxSequenceNr = random.Next(id.Events.Count + 1) };
+        var loaded = await program.Snapshots.LoadAsync(new(id.Name), criteria, default);
+        (loaded?.Snapshot.SequenceNr ?? 0).ShouldBe(id.Snapshots.Keys.LastOrDefault(number => number <= criteria.MaxSequenceNr));
 
         var browser = new SlicedBrowser(program.Journal);
         (await browser.SummarizeAsync(id.Name)).Highest.ShouldBe(id.Events.Count);
@@ -67,6 +74,17 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         if (count == 1) return;
         (await JournalBrowser.ListJournalsAsync(new(program.Journal.Current!.Parts[0].Other)).ToListAsync())
             .ShouldBe(program.Routers.Select(router => router.Keys.Prefix), ignoreOrder: true);
+    }
+
+    /// <summary>An offset that the journal has not issued must fail, and not advise a place to go on from.</summary>
+    private async Task CheckForeignOffsetAsync(SlicedQueries queries, FoundEvent found)
+    {
+        var position = JournalPosition.Parse(found.OffsetText)!;
+        var withOtherMark = Enumerable.Range(0, 62).Select(bit => found.Offset | (1L << bit))
+            .FirstOrDefault(offset => Epoch.GetMark(offset) != Epoch.GetMark(found.Offset) && Epoch.GetMark(offset) > Epoch.Revisions);
+        var foreign = random.Pick(position with { PassedMoves = 99 }, position.With(9, 1), position.With(found.Cluster, withOtherMark));
+        if (withOtherMark == 0 || Epoch.GetMark(found.Offset) <= Epoch.Revisions) return;
+        (await Should.ThrowAsync<UnknownOffsetException>(ListAsync(queries.ByTagAsync(null, foreign)).AsTask())).ResumeText.ShouldBeNull();
     }
 
     private static ValueTask<List<T>> ListAsync<T>(IAsyncEnumerable<IEnumerable<T>> pages) => pages.SelectMany(page => page).ToListAsync();

@@ -217,7 +217,7 @@ public sealed class JournalSearch : ActorsRig
         await FailAsync(admin.SkipAsync("view", _random.Pick(id.Name, "other"), next, default));
         await admin.SkipAsync("view", id.Name, next + 1, default);
         (await admin.ReadAsync("view", default)).SelectMany(stored => stored.Skipped).ShouldContain(found.Offset);
-        await FailAsync(admin.OrderAsync("view", JournalPosition.After(found.Offset + (1L << 50)), default));
+        await FailAsync(admin.OrderAsync("view", JournalPosition.After(long.MaxValue), default));
         await admin.RemoveAsync("view", default);
         (await admin.ReadAsync("view", default)).Sum(stored => stored.Account.KeptBytes).ShouldBe(0);
     }
