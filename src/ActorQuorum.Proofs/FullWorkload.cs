@@ -1,5 +1,4 @@
 using ActorQuorum.TestKit;
-using ActorQuorum.TestKit.Faults;
 
 namespace ActorQuorum.Proofs;
 

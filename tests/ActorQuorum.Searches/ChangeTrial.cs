@@ -60,7 +60,7 @@ internal sealed class ChangeTrial(int seed, int count, TimeSpan timePerChange)
             tried++;
             if (result.Failure is null) continue;
 
-            // An earlier change may have spoilt the process, or the machine may have been busy.
+            // An earlier change may have damaged the process, or the machine may have been busy.
             process.Dispose();
             if ((await process.RunAsync(change, search, s_startTime + (5 * control.Duration))).Failure is null) continue;
             process.Dispose();

@@ -5,5 +5,5 @@ namespace ActorQuorum.Searches;
 public sealed class StandardSearches(ITestOutputHelper output)
 {
     [Fact]
-    public void All_pass() => Search.RunAll(Search.Standard, output.WriteLine).ShouldBeEmpty();
+    public void AllPass() => Search.RunAll(Search.Standard, output.WriteLine).ShouldBeEmpty();
 }

@@ -61,7 +61,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     private ProjectionProblem? Gap => Registrations.Any(stored => stored.HasGap) ? new(plan.Remedies.Gap) { NeedsDecision = true } : null;
 
     private ProjectionProblem? Waiting => HasOrder
-        ? new("It gets a new position once all its workers have stopped. If the command for that was interrupted, run it again.")
+        ? new("It gets a new position once all its workers have stopped. If that command was interrupted, run it again.")
         : null;
 
     private ProjectionProblem? Failure =>

@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.StateMachine.Auth;

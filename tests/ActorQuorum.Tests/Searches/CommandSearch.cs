@@ -183,7 +183,7 @@ public sealed class CommandSearch
 
         var asked = (AlarmType)_random.Next(3);
         var listed = AlarmResponse.Parser.ParseFrom(Query(CommandKind.Alarm, new AlarmRequest { Alarm = asked }).Payload.Span).Alarms;
-        listed.Any().ShouldBe(type != AlarmType.None && (asked == type || asked == AlarmType.None));
+        (listed.Count > 0).ShouldBe(type != AlarmType.None && (asked == type || asked == AlarmType.None));
         var isCorrupt = type == AlarmType.Corrupt && (kind == CommandKind.Alarm || alarm.MemberID == 0);
         Read([1], 0).IsSuccess.ShouldBe(!isCorrupt);
         Apply(_random.OneIn(2) ? DrawPut() : Command.Encode(CommandKind.Txn, Txns.Do(Txns.Put("t"))))

@@ -5,7 +5,6 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Tests.Journals.Slicing;
 
 namespace ActorQuorum.Tests.Searches;
 

@@ -12,9 +12,6 @@ internal sealed class PackedWriter
 {
     public const byte Format = 1;
 
-    /// <summary>The size of the longest variable-length number.</summary>
-    public const int MaxNumberBytes = Varint.MaxBytes;
-
     private readonly ArrayBufferWriter<byte> _buffer;
 
     public PackedWriter(int capacity = 32)
