@@ -63,8 +63,9 @@ internal sealed class IndexWaiters
         for (var position = 0; position < requestIds.Length; position++)
         {
             var accepted = new Accepted(requestIds[position], index, term);
-            _outcomePositions.Add(accepted, position);
-            AddCommand(accepted);
+
+            // The retry of a request can share the entry of its first attempt, whose result counts.
+            if (_outcomePositions.TryAdd(accepted, position)) AddCommand(accepted);
         }
     }
 
